@@ -46,7 +46,13 @@ type RuleCase struct {
 	Loose bool
 	// Not are findings that must not be there.
 	Not []string
-	// Text must occur in the findings of the family, lacks must not.
+	// Reason is that of the finding that Want names first.
+	Reason report.Reason
+	// Edits must be among the changes of that finding's first remedy. Each is the end of a line of [Changes], such as
+	// "limits.memory=256Mi" or "Pod shop/web delete". NoEdits wants that remedy to change nothing.
+	Edits   []string
+	NoEdits bool
+	// Text must occur in the findings of the family, Lacks must not. Prefer Reason and Edits: wording belongs in golden files.
 	Text, Lacks []string
 	// Bug says what a rule does wrong here. The case is skipped until it does
 	// it right.
@@ -78,6 +84,10 @@ func (c RuleCase) run(t *testing.T, codes []report.Code, explain Explain) {
 	if c.Edit != nil {
 		c.Edit(b)
 	}
+	if *exportTo != "" {
+		b.export(t, *exportTo, c.Node)
+		return
+	}
 	wrong := c.Check(explain(b, c.Node), codes)
 	switch {
 	case c.Bug == "":
@@ -107,6 +117,7 @@ func (c RuleCase) Check(findings []report.Finding, codes []report.Code) []string
 		text.Write(data)
 	}
 	wrong = append(wrong, Malformed(findings)...)
+	wrong = append(wrong, c.checkFirstWanted(findings)...)
 	want := slices.Clone(c.Want)
 	slices.Sort(want)
 	slices.Sort(got)
@@ -131,6 +142,46 @@ func (c RuleCase) Check(findings []report.Finding, codes []report.Code) []string
 	for _, s := range c.Lacks {
 		if strings.Contains(text.String(), s) {
 			wrong = append(wrong, fmt.Sprintf("has %q: %s", s, text.String()))
+		}
+	}
+	return wrong
+}
+
+// checkFirstWanted compares the typed fields of the finding that Want names first. One of several such findings has to match.
+func (c RuleCase) checkFirstWanted(findings []report.Finding) (wrong []string) {
+	if len(c.Want) == 0 {
+		if c.Reason != "" || len(c.Edits) > 0 || c.NoEdits {
+			return []string{"Reason, Edits and NoEdits need a finding in Want"}
+		}
+		return nil
+	}
+	for _, f := range findings {
+		if Spelled(f) != c.Want[0] {
+			continue
+		}
+		mismatches := c.mismatches(f)
+		if len(mismatches) == 0 {
+			return nil
+		}
+		wrong = append(wrong, mismatches...)
+	}
+	return wrong
+}
+
+func (c RuleCase) mismatches(f report.Finding) (wrong []string) {
+	if c.Reason != "" && f.Reason != c.Reason {
+		wrong = append(wrong, fmt.Sprintf("%s has the reason %q, want %q", Spelled(f), f.Reason, c.Reason))
+	}
+	var changes []string
+	if len(f.Remedies) > 0 {
+		changes = Changes(f.Remedies[0].Steps.Edits())
+	}
+	if c.NoEdits && len(changes) > 0 {
+		wrong = append(wrong, fmt.Sprintf("%s has the edits %q, want none", Spelled(f), changes))
+	}
+	for _, want := range c.Edits {
+		if !HasChange(changes, want) {
+			wrong = append(wrong, fmt.Sprintf("%s lacks the edit %q; got %q", Spelled(f), want, changes))
 		}
 	}
 	return wrong

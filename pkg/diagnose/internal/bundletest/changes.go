@@ -1,0 +1,90 @@
+package bundletest
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+)
+
+// Changes writes edits as one line for each value that they set:
+//
+//	Deployment shop/web spec.template.spec.containers[app].resources.limits.memory=256Mi
+//	NodePool default spec.disruption.budgets.1=null
+//	Pod shop/web delete
+//
+// A list item is named by its name field, or else by its index. A value that is removed is null.
+func Changes(edits []change.Edit) []string {
+	var lines []string
+	for _, e := range edits {
+		if e.Type == change.TypeDelete || e.Type == change.TypeCreate {
+			lines = append(lines, fmt.Sprint(e.Object, " ", e.Type))
+		}
+		for _, field := range patchedFields(e) {
+			lines = append(lines, fmt.Sprint(e.Object, " ", field))
+		}
+	}
+	return lines
+}
+
+// HasChange reports whether a line of [Changes] ends with want, which starts at a word or a field.
+func HasChange(lines []string, want string) bool {
+	return slices.ContainsFunc(lines, func(line string) bool {
+		return line == want || strings.HasSuffix(line, "."+want) || strings.HasSuffix(line, " "+want)
+	})
+}
+
+func patchedFields(e change.Edit) (fields []string) {
+	if len(e.Patch) == 0 {
+		return nil
+	}
+	var patch any
+	var ops []change.Op
+	target := any(&patch)
+	if e.Type == change.TypeJSON {
+		target = &ops
+	}
+	d := json.NewDecoder(strings.NewReader(string(e.Patch)))
+	d.UseNumber()
+	if err := d.Decode(target); err != nil {
+		return []string{"invalid patch: " + err.Error()}
+	}
+	if e.Type != change.TypeJSON {
+		return flatten("", patch)
+	}
+	pointerToPath := strings.NewReplacer("/", ".", "~1", "/", "~0", "~")
+	for _, op := range ops {
+		if op.Op != "test" {
+			fields = append(fields, flatten(pointerToPath.Replace(op.Path), op.Value)...)
+		}
+	}
+	return fields
+}
+
+func flatten(path string, value any) (fields []string) {
+	switch v := value.(type) {
+	case map[string]any:
+		for _, key := range slices.Sorted(maps.Keys(v)) {
+			fields = append(fields, flatten(path+"."+key, v[key])...)
+		}
+	case []any:
+		for i, item := range v {
+			object, _ := item.(map[string]any)
+			if name, named := object["name"].(string); named {
+				delete(object, "name")
+				fields = append(fields, flatten(path+"["+name+"]", object)...)
+			} else {
+				fields = append(fields, flatten(fmt.Sprint(path, ".", i), item)...)
+			}
+		}
+	case nil:
+		value = "null"
+	}
+	if len(fields) == 0 {
+		return []string{fmt.Sprint(strings.TrimPrefix(path, "."), "=", value)}
+	}
+	return fields
+}

@@ -1,0 +1,70 @@
+package bundletest
+
+import (
+	"archive/tar"
+	"bytes"
+	"compress/gzip"
+	"encoding/json"
+	"errors"
+	"flag"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+var exportTo = flag.String("export-cases", "", "write the bundle of each RuleCase below this directory instead of testing it, for hack/compare")
+
+var notInFileName = regexp.MustCompile(`[^A-Za-z0-9]+`)
+
+// export writes the bundle and its question as a directory like those of testdata/cases.
+func (b *Bundle) export(t *testing.T, root string, node bool) {
+	t.Helper()
+	args := []string{"explain", "node", b.Node}
+	if !node {
+		args = []string{"explain", "pod", b.Pod().Name, "-n", b.Pod().Namespace}
+	}
+	expect, err := json.Marshal(map[string]any{"runs": []any{map[string]any{"args": args, "bundle": "bundle"}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	name := notInFileName.ReplaceAllString(strings.TrimPrefix(t.Name(), "TestRules/"), "-")
+	dir := filepath.Join(root, name)
+	for _, err := os.Stat(dir); err == nil; _, err = os.Stat(dir) { // names that differ only in punctuation
+		dir += "_"
+	}
+	if err := errors.Join(
+		os.MkdirAll(dir, 0o755),
+		os.WriteFile(filepath.Join(dir, "expect.json"), expect, 0o644),
+		os.WriteFile(filepath.Join(dir, "bundle.tar.gz"), b.archive(t), 0o644),
+	); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// archive packs the bundle. The same files give the same bytes.
+func (b *Bundle) archive(t *testing.T) []byte {
+	t.Helper()
+	var out bytes.Buffer
+	z, err := gzip.NewWriterLevel(&out, gzip.BestSpeed)
+	if err != nil {
+		t.Fatal(err)
+	}
+	w, files := tar.NewWriter(z), b.Fsys().MapFS
+	for _, name := range slices.Sorted(maps.Keys(files)) {
+		data := files[name].Data
+		if err := w.WriteHeader(&tar.Header{Name: name, Mode: 0o644, Size: int64(len(data))}); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := w.Write(data); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := errors.Join(w.Close(), z.Close()); err != nil {
+		t.Fatal(err)
+	}
+	return out.Bytes()
+}
