@@ -1,12 +1,6 @@
 package report
 
-import (
-	"strings"
-	"unicode"
-	"unicode/utf8"
-
-	"github.com/noderes/kubectl-noderes/pkg/change"
-)
+import "github.com/noderes/kubectl-noderes/pkg/change"
 
 // Answer is what somebody on call needs first: what happened to whom, the few
 // figures that decide, and what to do. It is made of the gravest finding, and short
@@ -38,29 +32,13 @@ type Answer struct {
 	More int `json:"more,omitempty"`
 }
 
-// Figure is one of the few lines that decide. Share, Marks and Text stand in this
-// order; each may be missing.
-type Figure struct {
-	Name string `json:"name"`
-	// Share is a part of a whole, from 0 to 1.
-	Share *float64 `json:"share,omitempty"`
-	// Marks are a strip of time or a row of a map, a character for each part;
-	// # is a full cell.
-	Marks string `json:"marks,omitempty"`
-	// Text says the value and what it is of.
-	Text string `json:"text,omitempty"`
-}
-
-// OthersFigure is the name of the figure that tells of others than the subject, such as further
-// containers of the same fate.
-const OthersFigure = "others"
-
 // Fix is the first thing to do: in words, and as a command that can be pasted.
 type Fix struct {
 	Summary string `json:"summary,omitempty"`
 	Command string `json:"command,omitempty"`
-	// Caution is what else the command does.
-	Caution string `json:"caution,omitempty"`
+	// Cautions are the essential ones of the remedy, and Caution is their text.
+	Cautions Cautions `json:"cautions,omitempty"`
+	Caution  string   `json:"caution,omitempty"`
 	// Edits are the changes that the fix makes, in the order to apply them.
 	Edits []change.Edit `json:"edits,omitempty"`
 	// Settings are those of [Remedy].
@@ -77,15 +55,3 @@ func (a *Answer) Cap(most Confidence) {
 
 // PodsInTrouble is the reason of an answer about a node whose pods have problems while it shows none itself.
 const PodsInTrouble Reason = "PodsInTrouble"
-
-// Label is the name as a screen shows it.
-func (f Figure) Label() string {
-	if f.Name == "cpu" {
-		return "CPU"
-	}
-	first, size := utf8.DecodeRuneInString(f.Name)
-	if first == utf8.RuneError || strings.ContainsAny(f.Name, "./") { // a resource name
-		return f.Name
-	}
-	return string(unicode.ToUpper(first)) + f.Name[size:]
-}

@@ -80,8 +80,10 @@ func (r Risk) Rank() int {
 type PlanStep struct {
 	Summary string `json:"summary"`
 	// Changes are the parts of Summary.
-	Changes  []string      `json:"changes"`
-	Risk     Risk          `json:"risk"`
+	Changes []string `json:"changes"`
+	Risk    Risk     `json:"risk"`
+	// Warnings are the risks of the step, and Cautions their texts.
+	Warnings Cautions      `json:"warnings,omitempty"`
 	Cautions []string      `json:"cautions,omitempty"`
 	Command  string        `json:"command,omitempty"`
 	Edits    []change.Edit `json:"edits,omitempty"`

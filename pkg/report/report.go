@@ -211,7 +211,9 @@ type Remedy struct {
 	Patch   string        `json:"patch,omitempty"`
 	Edits   []change.Edit `json:"edits,omitempty"`
 	Effect  string        `json:"effect,omitempty"`
-	Caution string        `json:"caution,omitempty"`
+	// Cautions are the risks of the change, however it is applied. Caution is derived from them.
+	Cautions Cautions `json:"cautions,omitempty"`
+	Caution  string   `json:"caution,omitempty"`
 	// Settings are what the user must set in the program's own configuration, because no command reaches it.
 	Settings []Setting `json:"settings,omitempty"`
 	// Intent is what a rule asked for, until the check has used it to adjust the fix. It is opaque outside package diagnose.
@@ -261,12 +263,4 @@ type Check struct {
 	HourlySaving *float64 `json:"hourlySaving,omitempty"`
 	// Forbidden lists the RBAC permissions that the user lacks to make the edits, such as "patch pods/resize".
 	Forbidden []string `json:"forbidden,omitempty"`
-}
-
-// Gap is something that was wanted and could not be had.
-type Gap struct {
-	Wanted string `json:"wanted"`
-	Reason string `json:"reason"`
-	Costs  string `json:"costs,omitempty"`
-	Fix    string `json:"fix,omitempty"`
 }

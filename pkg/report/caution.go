@@ -1,0 +1,90 @@
+package report
+
+import (
+	"slices"
+	"strings"
+)
+
+// CautionKind is the kind of risk that a fix carries.
+type CautionKind string
+
+// Kinds of caution, the most severe first.
+const (
+	CautionDataLoss     CautionKind = "DataLoss"     // deletes data, or an object that nothing recreates
+	CautionReverted     CautionKind = "Reverted"     // Helm, GitOps or an operator undoes the change
+	CautionOverwrite    CautionKind = "Overwrite"    // replaces or hides a value that is already set
+	CautionRestart      CautionKind = "Restart"      // restarts, evicts or replaces pods, services or nodes
+	CautionAvailability CautionKind = "Availability" // can cause downtime, or removes a protection against it
+	CautionPrecondition CautionKind = "Precondition" // works only under a condition, or with a further step
+	CautionSideEffect   CautionKind = "SideEffect"   // is a trade-off, or affects more than the subject
+	CautionNote         CautionKind = "Note"         // background that is safe to skip
+)
+
+// CautionKinds lists the kinds, the most severe first.
+func CautionKinds() []CautionKind {
+	return []CautionKind{CautionDataLoss, CautionReverted, CautionOverwrite, CautionRestart, CautionAvailability, CautionPrecondition, CautionSideEffect, CautionNote}
+}
+
+// Rank is 0 for the most severe kind.
+func (k CautionKind) Rank() int { return rank(k, CautionKinds()) }
+
+// Essential reports whether a caution of this kind is shown wherever its fix is.
+func (k CautionKind) Essential() bool { return k != CautionNote }
+
+// Caution is one risk of a fix. Text is one or more whole sentences, and is never shortened.
+type Caution struct {
+	Kind CautionKind `json:"kind"`
+	Text string      `json:"text"`
+}
+
+// Cautions are the risks of a fix, each once and the most severe first. Its methods do not modify the list.
+type Cautions []Caution
+
+// Warn starts a list with one caution. The list is empty if text is.
+func Warn(kind CautionKind, text string) Cautions { return Cautions(nil).Warn(kind, text) }
+
+// Warn returns the list with one more caution, unless text is empty.
+func (c Cautions) Warn(kind CautionKind, text string) Cautions { return c.And(Cautions{{kind, text}}) }
+
+// And returns the cautions of both lists.
+func (c Cautions) And(more Cautions) Cautions {
+	var out Cautions
+	for _, one := range slices.Concat(c, more) {
+		if one.Text != "" && !slices.Contains(out, one) {
+			out = append(out, one)
+		}
+	}
+	slices.SortStableFunc(out, func(a, b Caution) int { return a.Kind.Rank() - b.Kind.Rank() })
+	return out
+}
+
+// Has reports whether there is a caution of one of the kinds.
+func (c Cautions) Has(kinds ...CautionKind) bool {
+	return slices.ContainsFunc(c, func(one Caution) bool { return slices.Contains(kinds, one.Kind) })
+}
+
+// Essential returns the cautions that are shown wherever the fix is.
+func (c Cautions) Essential() Cautions {
+	var out Cautions
+	for _, one := range c {
+		if one.Kind.Essential() {
+			out = append(out, one)
+		}
+	}
+	return out
+}
+
+// Texts returns the text of each caution.
+func (c Cautions) Texts() []string {
+	var out []string
+	for _, one := range c {
+		out = append(out, one.Text)
+	}
+	return out
+}
+
+// String joins the texts into a paragraph.
+func (c Cautions) String() string { return strings.Join(c.Texts(), " ") }
+
+// Warn adds a caution to the remedy, unless text is empty.
+func (r *Remedy) Warn(kind CautionKind, text string) { r.Cautions = r.Cautions.Warn(kind, text) }

@@ -1,0 +1,101 @@
+package report
+
+import (
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+)
+
+// Figure is one of the few lines that decide. Share, Marks and Text stand in this
+// order; each may be missing.
+type Figure struct {
+	// Kind is what logic selects and ranks a figure by. Name is only shown.
+	Kind FigureKind `json:"-"`
+	Name string     `json:"name"`
+	// Share is a part of a whole, from 0 to 1.
+	Share *float64 `json:"share,omitempty"`
+	// Marks are a strip of time or a row of a map, a character for each part;
+	// # is a full cell.
+	Marks string `json:"marks,omitempty"`
+	// Text says the value and what it is of.
+	Text string `json:"text,omitempty"`
+}
+
+// FigureKind is the role of a figure in an answer. A plain measurement has none.
+type FigureKind string
+
+// Kinds of figure. The value of each is the name that [FigureKind.Row] gives its figure.
+const (
+	FigureCause   FigureKind = "cause"   // why it happened
+	FigureStatus  FigureKind = "status"  // what kubectl shows
+	FigureMessage FigureKind = "message" // another component's message, quoted
+	FigureProbe   FigureKind = "probe"   // the settings of a failing probe
+	FigureTimeout FigureKind = "timeout" // the timeout of a failing probe
+	FigureCPU     FigureKind = "cpu"     // a CPU shortage that may contribute to another problem
+	FigureUptime  FigureKind = "uptime"  // how long a container ran
+	FigureOthers  FigureKind = "others"  // other containers or pods with the same problem
+)
+
+// OthersFigure is the name of a figure of kind [FigureOthers].
+const OthersFigure = "others"
+
+// MaxFigures is the most figures that a finding or an answer has.
+const MaxFigures = 4
+
+// Row returns a figure of this kind that has only text.
+func (k FigureKind) Row(text string) Figure { return Figure{Kind: k, Name: string(k), Text: text} }
+
+// Essential reports whether the figure stays however little space there is.
+func (f Figure) Essential() bool { return f.Kind == FigureCause }
+
+// Rank is 0 for the figures that are dropped last when space runs out.
+func (f Figure) Rank() int {
+	switch f.Kind {
+	case FigureCause:
+		return 0
+	case FigureUptime, FigureOthers:
+		return 2
+	}
+	return 1
+}
+
+// Label is the name as a screen shows it.
+func (f Figure) Label() string {
+	if f.Name == "cpu" {
+		return "CPU"
+	}
+	first, size := utf8.DecodeRuneInString(f.Name)
+	if first == utf8.RuneError || strings.ContainsAny(f.Name, "./") { // a resource name
+		return f.Name
+	}
+	return string(unicode.ToUpper(first)) + f.Name[size:]
+}
+
+// Figures is a list of figures. Its methods return a copy, in the same order.
+type Figures []Figure
+
+// Top returns at most n figures. It drops those of the lowest rank first, and of equal ones the last.
+func (all Figures) Top(n int) []Figure {
+	out := slices.Clone(all)
+	for len(out) > max(n, 0) {
+		drop := 0
+		for i, f := range out {
+			if f.Rank() >= out[drop].Rank() {
+				drop = i
+			}
+		}
+		out = slices.Delete(out, drop, drop+1)
+	}
+	return slices.Clip(out)
+}
+
+// Without returns the figures that have none of the kinds.
+func (all Figures) Without(kinds ...FigureKind) []Figure {
+	return slices.DeleteFunc(slices.Clone(all), func(f Figure) bool { return slices.Contains(kinds, f.Kind) })
+}
+
+// Has reports whether there is a figure of the kind.
+func (all Figures) Has(kind FigureKind) bool {
+	return slices.ContainsFunc(all, func(f Figure) bool { return f.Kind == kind })
+}
