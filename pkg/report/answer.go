@@ -20,6 +20,8 @@ type Answer struct {
 	Code       Code       `json:"code,omitempty"`
 	Reason     Reason     `json:"reason,omitempty"`
 	Confidence Confidence `json:"confidence"`
+	// CauseConfidence is that of the finding, see [Finding].
+	CauseConfidence Confidence `json:"causeConfidence,omitempty"`
 	// Role is that of the finding: "unknown" means that checks could not run, so the answer is no all-clear.
 	Role Role `json:"role,omitempty"`
 	// Proof names what the confidence rests on.
@@ -50,6 +52,9 @@ type Fix struct {
 func (a *Answer) Cap(most Confidence) {
 	if most.Rank() > a.Confidence.Rank() {
 		a.Confidence = most
+	}
+	if a.CauseConfidence != "" && most.Rank() > a.CauseConfidence.Rank() {
+		a.CauseConfidence = most
 	}
 }
 

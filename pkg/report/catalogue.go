@@ -86,6 +86,17 @@ func (f *Finding) Cap(most Confidence) {
 	if most.Rank() > f.Confidence.Rank() {
 		f.Confidence = most
 	}
+	if f.CauseConfidence != "" {
+		f.CapCause(most)
+	}
+}
+
+// CapCause records that the finding states a cause, with at most the given confidence.
+func (f *Finding) CapCause(most Confidence) {
+	f.CauseConfidence = cmp.Or(f.CauseConfidence, f.Confidence)
+	if most.Rank() > f.CauseConfidence.Rank() {
+		f.CauseConfidence = most
+	}
 }
 
 // NewFinding makes a finding of the severity that the catalogue gives the code.

@@ -144,6 +144,11 @@ type Finding struct {
 	Severity   Severity   `json:"severity"` // that of its code, or less where it does no harm
 	Confidence Confidence `json:"confidence"`
 	Subject    Subject    `json:"subject"`
+	// CauseConfidence is how far the data support the stated cause, such as a leak, apart from the event, such as the kill.
+	// It is empty if the finding states no cause beyond its code, and never higher than Confidence.
+	CauseConfidence Confidence `json:"causeConfidence,omitempty"`
+	// Harm orders findings of one code, the largest first: a number of kills, or seconds of waiting per second.
+	Harm float64 `json:"-"`
 	// Reason tells the causes of one code apart, and Key names the taint, image, PDB or resource concerned.
 	// Findings with the same code, reason and key have the same cause.
 	Reason Reason `json:"reason,omitempty"`

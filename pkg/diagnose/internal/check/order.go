@@ -7,7 +7,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Order ranks findings as every report does: by severity, role, confidence, catalogue and subject.
+// Order ranks findings as every report does: by severity, role, confidence, catalogue and measured harm.
+// Names only keep the order stable among findings that are equal in all of these.
 // Within a severity, a cause then moves ahead of what it explains.
 func Order(findings []report.Finding) {
 	Spell(findings)
@@ -17,6 +18,7 @@ func Order(findings []report.Finding) {
 			cmp.Compare(relevance(a), relevance(b)),
 			cmp.Compare(a.Confidence.Rank(), b.Confidence.Rank()),
 			cmp.Compare(a.Code.Position(), b.Code.Position()),
+			cmp.Compare(b.Harm, a.Harm),
 			cmp.Compare(a.Subject.Kind, b.Subject.Kind),
 			cmp.Compare(a.Subject.Namespace, b.Subject.Namespace),
 			cmp.Compare(a.Subject.Name, b.Subject.Name),
