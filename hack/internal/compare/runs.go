@@ -1,0 +1,185 @@
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+var (
+	scanFormats = []string{"csv", "jsonl", "prometheus"}
+	allFormats  = append([]string{"json", "text", "wide", "markdown", "html", "name", "patch", "junit", "yaml"}, scanFormats...)
+)
+
+// run is one command line, without its output format. Paths in args are relative to dir.
+type run struct {
+	name, dir string
+	args      []string
+}
+
+func (r run) supports(format string) bool {
+	return r.args[0] == "scan" || !slices.Contains(scanFormats, format)
+}
+
+func (r run) argsFor(format string) []string {
+	args := append(slices.Clone(r.args), "-o", format)
+	if format == "html" {
+		return append(args, "--no-bundle")
+	}
+	return args
+}
+
+// inputHash covers the files that the command reads.
+func (r run) inputHash() (string, error) {
+	var parts []string
+	for i, arg := range r.args[:len(r.args)-1] {
+		path := r.args[i+1]
+		if arg != "--from" && arg != "-f" || strings.HasPrefix(path, "demo/") {
+			continue
+		}
+		err := filepath.WalkDir(filepath.Join(r.dir, path), func(file string, entry fs.DirEntry, err error) error {
+			if err != nil || !entry.Type().IsRegular() {
+				return err
+			}
+			data, err := os.ReadFile(file)
+			parts = append(parts, strings.TrimPrefix(file, r.dir), string(data))
+			return err
+		})
+		if err != nil {
+			return "", err
+		}
+	}
+	return hash(parts...), nil
+}
+
+// runs lists the selected runs.
+func (o options) runs(work string) ([]run, error) {
+	var all []run
+	var errs []error
+	add := func(runs []run, err error) { all, errs = append(all, runs...), append(errs, err) }
+	testdata := filepath.Join(o.root, "pkg", "diagnose", "testdata")
+	for _, set := range o.sets {
+		switch set {
+		case "cases":
+			add(caseRuns("", filepath.Join(testdata, "cases")))
+		case "programs":
+			add(programRuns(filepath.Join(testdata, "programs")))
+		case "demo":
+			add(demoRuns(work), nil)
+		case "rules":
+			add(o.ruleRuns(work))
+		}
+	}
+	for _, dir := range o.caseDirs {
+		add(caseRuns("extra/", dir))
+	}
+	all = slices.DeleteFunc(all, func(r run) bool { return o.only != nil && !o.only.MatchString(r.name) })
+	if len(all) == 0 {
+		errs = append(errs, errors.New("no run is selected"))
+	}
+	return all, errors.Join(errs...)
+}
+
+// caseRuns reads the expect*.json files of a case, or of the cases in a directory.
+func caseRuns(prefix, dir string) (runs []run, err error) {
+	files, _ := filepath.Glob(filepath.Join(dir, "expect*.json"))
+	if len(files) == 0 {
+		files, _ = filepath.Glob(filepath.Join(dir, "*", "expect*.json"))
+	}
+	if len(files) == 0 {
+		return nil, fmt.Errorf("no cases in %s", dir)
+	}
+	numbers := map[string]int{}
+	for _, file := range files {
+		var expect struct {
+			Runs []struct {
+				Args       []string
+				Bundle, At string
+			}
+		}
+		data, err := os.ReadFile(file)
+		if err == nil {
+			err = json.Unmarshal(data, &expect)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", file, err)
+		}
+		dir := filepath.Dir(file)
+		for _, r := range expect.Runs {
+			if _, err := os.Stat(filepath.Join(dir, r.Bundle)); err != nil {
+				r.Bundle += ".tar.gz"
+			}
+			args := append(r.Args, "--from", r.Bundle)
+			if r.At != "" {
+				args = append(args, "--at", r.At)
+			}
+			numbers[dir]++
+			runs = append(runs, run{fmt.Sprintf("%s%s#%d", prefix, filepath.Base(dir), numbers[dir]), dir, args})
+		}
+	}
+	return runs, nil
+}
+
+func programRuns(dir string) (runs []run, err error) {
+	files, err := filepath.Glob(filepath.Join(dir, "*.tar.gz"))
+	for _, file := range files {
+		bundle := filepath.Base(file)
+		name := "programs/" + strings.TrimSuffix(bundle, ".tar.gz")
+		runs = append(runs,
+			run{name + "#explain", dir, []string{"explain", "pods", "-A", "--max-pods", "50", "--from", bundle}},
+			run{name + "#scan", dir, []string{"scan", "-A", "--from", bundle}})
+	}
+	return runs, err
+}
+
+// demoRuns cover the commands that the cases have few runs of, or none.
+func demoRuns(dir string) (runs []run) {
+	for _, demo := range []string{"smt2", "numa4", "karpenter", "fleet"} {
+		for _, question := range []string{"scan -A", "top pods -A", "top nodes", "plan"} {
+			name := "demo/" + demo + "#" + strings.ReplaceAll(strings.TrimSuffix(question, " -A"), " ", "-")
+			runs = append(runs, run{name, dir, append(strings.Fields(question), "--from", "demo/"+demo)})
+		}
+	}
+	return runs
+}
+
+// ruleRuns exports the RuleCase bundles of the working tree. A package is exported again only when its tests or bundletest change.
+func (o options) ruleRuns(work string) (runs []run, err error) {
+	found, err := exec.Command("git", "-C", o.root, "grep", "--untracked", "-lF", "bundletest.Run(", "--", "pkg/*_test.go").Output()
+	if err != nil {
+		return nil, fmt.Errorf("finding the tests of rules: %w", err)
+	}
+	helpers, _ := filepath.Glob(filepath.Join(o.root, "pkg", "diagnose", "internal", "bundletest", "*.go"))
+	for _, test := range strings.Fields(string(found)) {
+		pkg := filepath.Dir(test)
+		tests, _ := filepath.Glob(filepath.Join(o.root, pkg, "*_test.go"))
+		var sources []string
+		for _, file := range slices.Concat(tests, helpers) {
+			data, err := os.ReadFile(file)
+			if err != nil {
+				return nil, err
+			}
+			sources = append(sources, string(data))
+		}
+		dir := filepath.Join(o.cache, "compare-rules-"+hash(sources...))
+		if _, err := os.Stat(dir); err != nil {
+			fresh := filepath.Join(work, filepath.Base(dir))
+			if err := command(o.root, "go", "test", "-vet=off", "-count=1", "-run=^TestRules$", "./"+pkg, "-export-cases="+fresh); err != nil {
+				return nil, err
+			}
+			_ = os.Rename(fresh, dir) // fails if a concurrent comparison was faster; caseRuns reports any other failure
+		}
+		more, err := caseRuns("rules/"+filepath.Base(pkg)+"/", dir)
+		if err != nil {
+			return nil, err
+		}
+		runs = append(runs, more...)
+	}
+	return runs, nil
+}
