@@ -46,8 +46,9 @@ type RuleCase struct {
 	Loose bool
 	// Not are findings that must not be there.
 	Not []string
-	// Reason is that of the finding that Want names first.
-	Reason report.Reason
+	// Reason and CauseConfidence are those of the finding that Want names first.
+	Reason          report.Reason
+	CauseConfidence report.Confidence
 	// Edits must be among the changes of that finding's first remedy. Each is the end of a line of [Changes], such as
 	// "limits.memory=256Mi" or "Pod shop/web delete". NoEdits wants that remedy to change nothing.
 	Edits   []string
@@ -150,8 +151,8 @@ func (c RuleCase) Check(findings []report.Finding, codes []report.Code) []string
 // checkFirstWanted compares the typed fields of the finding that Want names first. One of several such findings has to match.
 func (c RuleCase) checkFirstWanted(findings []report.Finding) (wrong []string) {
 	if len(c.Want) == 0 {
-		if c.Reason != "" || len(c.Edits) > 0 || c.NoEdits {
-			return []string{"Reason, Edits and NoEdits need a finding in Want"}
+		if c.Reason != "" || c.CauseConfidence != "" || len(c.Edits) > 0 || c.NoEdits {
+			return []string{"Reason, CauseConfidence, Edits and NoEdits need a finding in Want"}
 		}
 		return nil
 	}
@@ -171,6 +172,9 @@ func (c RuleCase) checkFirstWanted(findings []report.Finding) (wrong []string) {
 func (c RuleCase) mismatches(f report.Finding) (wrong []string) {
 	if c.Reason != "" && f.Reason != c.Reason {
 		wrong = append(wrong, fmt.Sprintf("%s has the reason %q, want %q", Spelled(f), f.Reason, c.Reason))
+	}
+	if c.CauseConfidence != "" && f.CauseConfidence != c.CauseConfidence {
+		wrong = append(wrong, fmt.Sprintf("%s has the cause confidence %q, want %q", Spelled(f), f.CauseConfidence, c.CauseConfidence))
 	}
 	var changes []string
 	if len(f.Remedies) > 0 {
@@ -204,6 +208,9 @@ func Malformed(findings []report.Finding) []string {
 		}
 		if f.Confidence.Rank() > report.Possible.Rank() || f.Subject.Kind == "" || f.Subject.Name == "" || !strings.HasSuffix(f.Summary, ".") {
 			wrong = append(wrong, fmt.Sprintf("%s is incomplete: %+v", f.Code, f))
+		}
+		if f.CauseConfidence != "" && f.CauseConfidence.Rank() < f.Confidence.Rank() {
+			wrong = append(wrong, fmt.Sprintf("%s is more confident of its cause (%s) than of the event", Spelled(f), f.CauseConfidence))
 		}
 		if len(f.Because) == 0 && f.Code != report.EvidenceMissing && f.Code != report.ShrinkBlockerUnknown {
 			wrong = append(wrong, fmt.Sprintf("%s has no evidence", f.Code))
