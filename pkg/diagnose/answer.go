@@ -28,7 +28,7 @@ func conclude(s *snapshot.Snapshot, findings []report.Finding, lead int, gaps []
 
 // withFigure puts a figure first and keeps as many others as fit.
 func withFigure(figures []report.Figure, first report.Figure) []report.Figure {
-	return append([]report.Figure{first}, figures[:min(len(figures), mostFigures-1)]...)
+	return append([]report.Figure{first}, report.Figures(figures).Top(mostFigures-1)...)
 }
 
 // repeatCodes marks findings that the answer covers in its own words.
@@ -165,7 +165,7 @@ func expectUnready(findings []report.Finding) {
 func poolAnswer(s *snapshot.Snapshot, findings []report.Finding, lead int, now report.Figure, gaps []report.Gap) *report.Answer {
 	out := conclude(s, findings, lead, gaps)
 	if out != nil && now.Text != "" && out.Code != report.BudgetsOpen {
-		out.Figures = append(slices.Clip(out.Figures[:min(len(out.Figures), mostFigures-1)]), now)
+		out.Figures = append(report.Figures(out.Figures).Top(mostFigures-1), now)
 	}
 	return out
 }

@@ -136,7 +136,7 @@ func (c *podCase) endedWithoutCause() report.Finding {
 	f.Reason, f.Headline = "TerminatedWithoutCause", "the pod terminated, and the available data do not show why"
 	if says := strings.Trim(c.Object.Status.Reason+": "+c.Object.Status.Message, ": "); says != "" {
 		f.Headline = check.Cut(says, check.LongestHeadline)
-		f.Figures = []report.Figure{{Name: "message", Text: check.Clip(says)}}
+		f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(says))}
 	}
 	if bad := c.badEnds(); len(bad) > 0 {
 		signal := ""
@@ -152,7 +152,7 @@ func (c *podCase) endedWithoutCause() report.Finding {
 		f.Reason, f.Headline = "NodeShutdown", "the kubelet terminated the pod during a node shutdown"
 		f.Because = append(f.Because, c.PodField("status.message", check.Clip(status.Message), ""))
 		f.Remedies = []report.Remedy{{Summary: "Only the Pod object is left. Delete it if its controller has not created a replacement.",
-			Steps: change.Delete(change.Pod(c.Object.Namespace, c.Object.Name)), Caution: "This deletes the pod's status and logs."}}
+			Steps: change.Delete(change.Pod(c.Object.Namespace, c.Object.Name)), Cautions: report.Warn(report.CautionDataLoss, "This deletes the pod's status and logs.")}}
 	}
 	return f
 }

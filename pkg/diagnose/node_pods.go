@@ -44,7 +44,7 @@ func (n *nodeCase) withPods(own *report.Answer, lead *report.Finding) *report.An
 		}
 	}
 	if !minor {
-		out.Figures = append(out.Figures, own.Figures[:min(len(own.Figures), mostFigures-len(out.Figures))]...)
+		out.Figures = append(out.Figures, report.Figures(own.Figures).Top(mostFigures-len(out.Figures))...)
 	}
 	worst := found[0]
 	out.Proof = check.Proof(worst.Because)

@@ -26,5 +26,5 @@ func silentAfterOOM(findings []report.Finding) {
 		return
 	}
 	f, told := &findings[silent], findings[oom].Figures
-	f.Figures = append([]report.Figure{{Name: "cause", Text: "possibly the node running out of memory, which can stall the kubelet"}}, told[:min(len(told), mostFigures-1)]...)
+	f.Figures = append([]report.Figure{report.FigureCause.Row("possibly the node running out of memory, which can stall the kubelet")}, report.Figures(told).Top(mostFigures-1)...)
 }

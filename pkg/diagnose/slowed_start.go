@@ -23,7 +23,7 @@ func slowedStart(c *facts.Pod, findings []report.Finding) {
 		if slices.ContainsFunc(findings, func(t report.Finding) bool {
 			return t.Subject == f.Subject && (t.Code == report.CPUQuotaThrottled || t.Code == report.CPUNotThrottled)
 		}) {
-			f.Figures = withoutFigures(f.Figures, exits.CPUFigure)
+			f.Figures = report.Figures(f.Figures).Without(report.FigureCPU)
 		}
 		short := shortOfCPU(findings, f.Subject)
 		if !stillStarting(c, c.Containers()[at], f, short) && short != nil {
@@ -33,10 +33,6 @@ func slowedStart(c *facts.Pod, findings []report.Finding) {
 			f.Remedies[0].Summary += " The node is busy, so a higher requests.cpu may also help."
 		}
 	}
-}
-
-func withoutFigures(figures []report.Figure, names ...string) []report.Figure {
-	return slices.DeleteFunc(figures, func(f report.Figure) bool { return slices.Contains(names, f.Name) })
 }
 
 // shortOfCPU is the finding that a container waits for CPU time most of the time, nil if there is none.
@@ -71,8 +67,8 @@ func stillStarting(c *facts.Pod, k facts.Container, f *report.Finding, short *re
 		busy.Text += ", at limits.cpu: " + limit.String()
 	}
 	allowed := facts.StartAllowance(&k.Container)
-	cause := report.Figure{Name: "cause", Text: fmt.Sprintf("The probe allows %.0fs to start, and startup is CPU-bound: the container %s.", allowed.Seconds(), busy.Text)}
-	f.Figures = slices.Concat([]report.Figure{cause}, withoutFigures(p.Figure(), exits.CPUFigure), withoutFigures(f.Figures, exits.CPUFigure, "probe", "uptime", "message", "timeout"))
+	cause := report.FigureCause.Row(fmt.Sprintf("The probe allows %.0fs to start, and startup is CPU-bound: the container %s.", allowed.Seconds(), busy.Text))
+	f.Figures = slices.Concat([]report.Figure{cause}, report.Figures(p.Figure()).Without(report.FigureCPU), report.Figures(f.Figures).Without(report.FigureCPU, report.FigureProbe, report.FigureUptime, report.FigureMessage, report.FigureTimeout))
 	f.Because = append(f.Because, busy.Evidence...)
 	first := []report.Remedy{p.MoreTime(c, k)}
 	f.Key, f.ShortFix = "SlowStart", "allow more time to start"
@@ -111,6 +107,6 @@ func slowedByCPU(c *facts.Pod, k facts.Container, f, short *report.Finding) {
 		return
 	}
 	f.Headline += " while CPU throttled"
-	f.Figures = slices.Insert(withoutFigures(f.Figures, exits.CPUFigure, "uptime"), 0, report.Figure{Name: exits.CPUFigure, Text: check.HeadlineOf(*short)})
+	f.Figures = slices.Insert(report.Figures(f.Figures).Without(report.FigureCPU, report.FigureUptime), 0, report.FigureCPU.Row(check.HeadlineOf(*short)))
 	f.Remedies = append(slices.Clone(short.Remedies[:1]), f.Remedies...)
 }

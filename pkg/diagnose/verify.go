@@ -34,8 +34,8 @@ func settleFixes(s *snapshot.Snapshot, findings []report.Finding) {
 				}
 				r.Check = &outcome
 			}
-			if r.Steps.Runnable() && r.Steps.Effect() == change.Deletes {
-				r.Caution = cmp.Or(r.Caution, "This command deletes objects, with their status and logs.")
+			if r.Steps.Runnable() && r.Steps.Effect() == change.Deletes && len(r.Cautions.Essential()) == 0 {
+				r.Warn(report.CautionDataLoss, "This command deletes objects, with their status and logs.")
 			}
 			remedies[j] = check.Spelled(r)
 		}

@@ -122,7 +122,7 @@ func (r *Removal) liftAll(about report.Subject, findings []report.Finding, lead 
 // joined takes the first fix of each blocker. ok is false unless they free the node.
 func (r *Removal) joined(about report.Subject, found []report.Finding, lead int, noScaling bool) (all report.Remedy, ok bool) {
 	blocker := found[lead]
-	var names, cautions []string
+	var names []string
 	var parts []report.Remedy
 	for round, in := 0, r; round < mostRounds; round++ {
 		before := len(parts)
@@ -137,7 +137,7 @@ func (r *Removal) joined(about report.Subject, found []report.Finding, lead int,
 				return all, false
 			}
 			if fix := f.Remedies[i]; !slices.ContainsFunc(parts, func(part report.Remedy) bool { return part.Steps.Equal(fix.Steps) }) {
-				parts, all.Steps, cautions = append(parts, fix), all.Steps.Then(fix.Steps), append(cautions, fix.Caution)
+				parts, all.Steps, all.Cautions = append(parts, fix), all.Steps.Then(fix.Steps), all.Cautions.And(fix.Cautions)
 			}
 		}
 		if len(parts) == before {
@@ -154,30 +154,12 @@ func (r *Removal) joined(about report.Subject, found []report.Finding, lead int,
 		in, _ = r.variant(all.Steps.Edits()) // it has just been made
 		found = in.Node(about.Name)
 	}
-	all.Summary, all.Caution = parts[0].Summary, parts[0].Caution
+	all.Summary = parts[0].Summary
 	if len(parts) > 1 {
 		all.Summary = fmt.Sprintf("Lift all blockers together: %s.", strings.Join(names, "; "))
-		all.Caution, all.Check.Reason = oneCaution(cautions), reasonAllBlockers
+		all.Check.Reason = reasonAllBlockers
 	}
 	return all, len(all.Check.Frees) > 0
-}
-
-// oneCaution joins the first sentences of all cautions into one, because an answer shows only that.
-func oneCaution(cautions []string) string {
-	var firsts, rest []string
-	for _, c := range cautions {
-		first, more, _ := strings.Cut(c, ". ")
-		if first != "" && len(firsts) > 0 {
-			first = strings.ToLower(first[:1]) + first[1:]
-		}
-		if first = strings.TrimSuffix(first, "."); first != "" && !slices.ContainsFunc(firsts, func(have string) bool { return strings.EqualFold(have, first) }) {
-			firsts, rest = append(firsts, first), append(rest, more)
-		}
-	}
-	if len(firsts) == 0 {
-		return ""
-	}
-	return scaledown.Sentences(append([]string{strings.Join(firsts, "; ") + "."}, rest...)...)
 }
 
 // covered reports whether a finding about the NodePool adds nothing to the need that leads.

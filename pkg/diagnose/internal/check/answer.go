@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -75,27 +74,19 @@ func FixOf(remedies []report.Remedy) *report.Fix {
 	i := max(0, slices.IndexFunc(usable, func(r report.Remedy) bool { return len(r.Steps)+len(r.Settings) > 0 }))
 	r, first := Spelled(usable[i]), usable[0]
 	fix := &report.Fix{Summary: r.Summary, Command: r.Command, Edits: r.Edits, Settings: r.Settings, Check: r.Check}
-	switch {
-	case fix.Command != "" && r.Steps.Effect() == change.Deletes:
-		fix.Caution = r.Caution // what is lost is never left for the wide output
-	case fix.Command != "" || len(r.Settings) > 0:
-		fix.Caution = firstSentence(r.Caution)
-	}
-	if asks := r.Steps.Runs("kubectl", "noderes", "whatif"); i > 0 && (asks || fix.Caution != "" && first.Caution == "") {
-		fix.Summary = strings.TrimSpace(firstSentence(first.Summary)+" "+firstSentence(first.Caution)) + " Or: " + fix.Summary
+	fix.Cautions = r.Cautions.Essential()
+	fix.Caution = fix.Cautions.String()
+	advice := first.Cautions.Essential()
+	onlyQueries := r.Steps.Runs("kubectl", "noderes", "whatif")
+	riskier := (r.Command != "" || len(r.Settings) > 0) && len(fix.Cautions) > 0 && len(advice) == 0
+	if i > 0 && (onlyQueries || riskier) {
+		fix.Summary = strings.TrimSpace(first.Summary+" "+advice.String()) + " Or: " + fix.Summary
 	}
 	return fix
 }
 
 // Failed reports whether a remedy was checked and does not work.
 func Failed(r report.Remedy) bool { return r.Check != nil && r.Check.Outcome == report.Fails }
-
-func firstSentence(text string) string {
-	if first, _, more := strings.Cut(text, ". "); more {
-		return first + "."
-	}
-	return text
-}
 
 // Proof names the first few sources of evidence, each once.
 func Proof(because []report.Evidence) string {

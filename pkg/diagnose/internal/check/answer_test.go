@@ -8,14 +8,21 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-func TestFixSaysWhatItsCommandCosts(t *testing.T) {
-	safe := report.Remedy{Summary: "Run 2 replicas. Or 3."}
-	costly := report.Remedy{Summary: "Allow one to go.", Steps: change.Kubectl(change.Modifies, "", "patch"), Caution: "Nothing runs for a while. Not for long."}
-	if got, want := *FixOf([]report.Remedy{safe, costly}), (report.Fix{Summary: "Run 2 replicas. Or: Allow one to go.", Command: "kubectl patch", Caution: "Nothing runs for a while."}); !reflect.DeepEqual(got, want) {
-		t.Errorf("got %+v, want %+v", got, want)
+func TestFixKeepsEveryEssentialCaution(t *testing.T) {
+	essential := report.Warn(report.CautionRestart, "The pods restart. One at a time.").Warn(report.CautionReverted, "Helm reverts it.")
+	patch := change.Kubectl(change.Modifies, "", "patch")
+	for name, steps := range map[string]change.Steps{"command": patch, "manual edit": patch.Manual(), "advice": nil} {
+		fix := FixOf([]report.Remedy{{Summary: "Change it.", Steps: steps, Cautions: essential.Warn(report.CautionNote, "A remark.")}})
+		if !reflect.DeepEqual(fix.Cautions, essential) || fix.Caution != "Helm reverts it. The pods restart. One at a time." {
+			t.Errorf("%s: got %+v", name, fix)
+		}
 	}
-	words := report.Remedy{Summary: "Ask for less.", Caution: "A remark."}
-	if got, want := *FixOf([]report.Remedy{words}), (report.Fix{Summary: "Ask for less."}); !reflect.DeepEqual(got, want) {
-		t.Errorf("got %+v, want %+v", got, want)
+}
+
+func TestFixNamesSaferAdviceFirst(t *testing.T) {
+	safe := report.Remedy{Summary: "Run 2 replicas."}
+	risky := report.Remedy{Summary: "Allow one disruption.", Steps: change.Kubectl(change.Modifies, "", "patch"), Cautions: report.Warn(report.CautionAvailability, "Downtime.")}
+	if got, want := FixOf([]report.Remedy{safe, risky}).Summary, "Run 2 replicas. Or: Allow one disruption."; got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

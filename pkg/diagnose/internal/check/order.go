@@ -120,7 +120,7 @@ func Mark(findings []report.Finding, lead int) {
 	}
 }
 
-func namesOthers(f report.Figure) bool { return f.Name == report.OthersFigure }
+func namesOthers(f report.Figure) bool { return f.Kind == report.FigureOthers }
 
 // alike reports whether the same happened to two containers of one pod, whatever the numbers.
 func alike(a, b *report.Finding) bool {

@@ -29,7 +29,7 @@ func Bind[S, V any](view func(S) V, rules []Rule[V]) []Rule[S] {
 	return out
 }
 
-// Spell derives the command, patch and edits of each remedy from its steps.
+// Spell derives the command, patch and edits of each remedy from its steps, and the text of its cautions.
 func Spell(findings []report.Finding) {
 	for i := range findings {
 		for j, r := range findings[i].Remedies {
@@ -41,6 +41,7 @@ func Spell(findings []report.Finding) {
 // Spelled is [Spell] for one remedy.
 func Spelled(r report.Remedy) report.Remedy {
 	r.Command, r.Patch, r.Edits = r.Steps.String(), r.Steps.PatchText(), r.Steps.Edits()
+	r.Caution = r.Cautions.String()
 	return r
 }
 

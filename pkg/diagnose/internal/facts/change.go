@@ -147,9 +147,10 @@ const (
 
 // plan is a fix before it is checked.
 type plan struct {
-	summary, caution string
-	steps            change.Steps
-	delivery         delivery
+	summary  string
+	cautions report.Cautions
+	steps    change.Steps
+	delivery delivery
 	// applies is what the new pod gets beyond its template or spec.
 	applies change.Resources
 	// node is the one that a copy is bound to.
@@ -183,7 +184,7 @@ func (in intent) shortFix(p plan) string {
 }
 
 func (p plan) remedy() report.Remedy {
-	return check.Spelled(report.Remedy{Summary: p.summary, Steps: p.steps, Caution: p.caution})
+	return check.Spelled(report.Remedy{Summary: p.summary, Steps: p.steps, Cautions: p.cautions})
 }
 
 // plan finds the place that the pod's spec comes from.

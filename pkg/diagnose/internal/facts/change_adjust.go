@@ -50,7 +50,7 @@ func CheckChange(r report.Remedy, kubelet Kubelet) report.Remedy {
 		if (!v.oldStays || v.tooLarge) && !in.pod.provisioned() {
 			// The command would remove the old pod for one that may stay Pending, or start a rollout that cannot finish.
 			r.Summary = sentences(r.Summary, fmt.Sprintf("Once there is one, set %s.", v.intent.want))
-			r.Steps, r.Caution = r.Steps.Manual(), ""
+			r.Steps = r.Steps.Manual()
 		}
 	}
 	r.Check = cmp.Or(v.unchecked, r.Check)

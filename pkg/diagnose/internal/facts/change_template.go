@@ -13,6 +13,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
 // template plans a change of the pod template of a workload.
@@ -42,9 +43,9 @@ func (in intent) template(o *owner) plan {
 // editTemplate adds to an edit of the template what brings it to the pod, or says where to make it if a command would be undone.
 func (in intent) editTemplate(o *owner, edit change.Steps) plan {
 	next := in.pod.rollout(o)
-	p := plan{summary: sentences(in.summary, next.why), caution: next.caution, steps: edit.Then(next.steps), delivery: byRollout, applies: in.want}
+	p := plan{summary: sentences(in.summary, next.why), cautions: next.cautions, steps: edit.Then(next.steps), delivery: byRollout, applies: in.want}
 	if where := in.pod.source(o); where != "" {
-		p.summary, p.caution, p.steps = sentences(in.setIn(where), next.byHand), "", edit.Manual()
+		p.summary, p.steps = sentences(in.setIn(where), next.byHand), edit.Manual()
 	}
 	if o.template == nil {
 		p.unchecked = notChecked(OwnerUnreadable, "%s was not read, so its template and update strategy are not known.", o.title())
@@ -133,7 +134,7 @@ func (in intent) alreadyIn(o *owner, has []string) plan {
 	}
 	next := c.rollout(o)
 	if len(next.steps) > 0 {
-		return plan{summary: sentences(said, next.why), caution: next.caution, steps: next.steps, delivery: byRollout}
+		return plan{summary: sentences(said, next.why), cautions: next.cautions, steps: next.steps, delivery: byRollout}
 	}
 	why, look := c.stalled(o)
 	return plan{summary: sentences(said, why), steps: look}
@@ -147,7 +148,7 @@ func (in intent) sameAsPod() bool {
 }
 
 func (c *Pod) leftOver(said string) plan {
-	return plan{summary: said + " This pod is left over from before: delete it.", caution: "Its logs are deleted with it.", steps: change.Delete(change.Pod(c.Object.Namespace, c.Object.Name))}
+	return plan{summary: said + " This pod is left over from before: delete it.", cautions: report.Warn(report.CautionDataLoss, "Its logs are deleted with it."), steps: change.Delete(change.Pod(c.Object.Namespace, c.Object.Name))}
 }
 
 // revisionState says whether a pod was created from its workload's present template.

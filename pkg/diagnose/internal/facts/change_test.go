@@ -164,7 +164,7 @@ func runScenes(t *testing.T, scenes map[string]scene) {
 			if data, _ := json.Marshal(r.Steps.Edits()); len(edits) > 0 && !strings.Contains(string(data), "512Mi") && strings.Contains(r.Summary, "Double") && !strings.Contains(r.Summary, "VerticalPod") {
 				t.Errorf("the summary has a number that the edits lack: %s", r.Summary)
 			}
-			if r.Steps.Runnable() && r.Steps.Effect() == change.Deletes && r.Caution == "" {
+			if r.Steps.Runnable() && r.Steps.Effect() == change.Deletes && len(r.Cautions) == 0 {
 				t.Error("a deletion without a warning")
 			}
 		})

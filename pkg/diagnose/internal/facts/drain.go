@@ -1,10 +1,8 @@
 package facts
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -14,8 +12,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Drain empties the node, with the flags that kubectl wants for the pods on it. Caution
-// says what goes wrong without, and goes on with what the flags lose.
+// Drain empties the node, with the flags that kubectl needs for its pods. caution
+// says what goes wrong without a drain, and replaces the general warning.
 func (n *Node) Drain(summary, caution string) report.Remedy {
 	pods := make([]*corev1.Pod, len(n.Pods))
 	for i := range n.Pods {
@@ -25,14 +23,17 @@ func (n *Node) Drain(summary, caution string) report.Remedy {
 	if !slices.Contains(plan.Flags, drain.IgnoreDaemonSets) {
 		plan.Flags = slices.Insert(plan.Flags, 0, drain.IgnoreDaemonSets) // a DaemonSet may be added meanwhile
 	}
-	cautions := []string{cmp.Or(caution, "A drain evicts the pods of the node. They stay Pending unless other nodes have free capacity.")}
+	cautions := report.Warn(report.CautionRestart, "A drain evicts the pods of the node. They stay Pending unless other nodes have free capacity.")
+	if caution != "" {
+		cautions = report.Warn(report.CautionPrecondition, caution)
+	}
 	if len(plan.Emptied) > 0 {
-		cautions = append(cautions, fmt.Sprintf("%s deletes the emptyDir data of %s.", plan.EmptyDirFlag, check.Plural(len(plan.Emptied), "pod")))
+		cautions = cautions.Warn(report.CautionDataLoss, fmt.Sprintf("%s deletes the emptyDir data of %s.", plan.EmptyDirFlag, check.Plural(len(plan.Emptied), "pod")))
 	}
 	if len(plan.Lost) > 0 {
-		cautions = append(cautions, fmt.Sprintf("%s deletes %s that no controller recreates.", drain.Force, check.Plural(len(plan.Lost), "pod")))
+		cautions = cautions.Warn(report.CautionDataLoss, fmt.Sprintf("%s deletes %s that no controller recreates.", drain.Force, check.Plural(len(plan.Lost), "pod")))
 	}
-	return report.Remedy{Summary: summary, Steps: change.Kubectl(change.Deletes, "", append([]string{"drain", n.Name}, plan.Flags...)...), Caution: strings.TrimSpace(strings.Join(cautions, " "))}
+	return report.Remedy{Summary: summary, Steps: change.Kubectl(change.Deletes, "", append([]string{"drain", n.Name}, plan.Flags...)...), Cautions: cautions}
 }
 
 // ServerMinor is the minor version of the API server, 0 where it is not known.

@@ -14,10 +14,10 @@ func TestDrain(t *testing.T) {
 	for want, pods := range map[string][]corev1.Pod{
 		"kubectl drain worker-1 --ignore-daemonsets; Why.": nil,
 		"kubectl drain worker-1 --ignore-daemonsets --delete-emptydir-data --force; " +
-			"Why. --delete-emptydir-data deletes the emptyDir data of 1 pod. --force deletes 1 pod that no controller recreates.": {bare},
+			"--delete-emptydir-data deletes the emptyDir data of 1 pod. --force deletes 1 pod that no controller recreates. Why.": {bare},
 	} {
 		r := (&facts.Node{Name: "worker-1", Pods: pods}).Drain("Empty it.", "Why.")
-		if got := r.Steps.String() + "; " + r.Caution; got != want {
+		if got := r.Steps.String() + "; " + r.Cautions.String(); got != want {
 			t.Errorf("%s, want %s", got, want)
 		}
 	}

@@ -230,15 +230,15 @@ func (n *Node) joinsAgain() string {
 	return ""
 }
 
-// runtimeCaution is what else stops when the container runtime is restarted.
-func (n *Node) runtimeCaution() string {
+// runtimeCautions say what else stops when the container runtime is restarted.
+func (n *Node) runtimeCautions() report.Cautions {
 	switch {
 	case n.isTalos():
-		return "This reboots the node: Talos cannot restart the container runtime alone."
+		return report.Warn(report.CautionRestart, "This reboots the node: Talos cannot restart the container runtime alone.")
 	case n.runtimeName() == "docker":
-		return "Docker stops all containers on the node, unless live-restore is set."
+		return report.Warn(report.CautionRestart, "Docker stops all containers on the node, unless live-restore is set.")
 	}
-	return ""
+	return nil
 }
 
 // Shell runs commands as root on the node. Behind ssh Bottlerocket has a container, whose

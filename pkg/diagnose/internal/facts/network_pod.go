@@ -49,7 +49,7 @@ func onNetworkPod(step func(*corev1.Pod) report.Remedy) func(*Node) report.Remed
 var (
 	explainNetworkPod = onNetworkPod(func(p *corev1.Pod) report.Remedy { return report.Remedy{Steps: change.ExplainPod(p.Namespace, p.Name)} })
 	deleteNetworkPod  = onNetworkPod(func(p *corev1.Pod) report.Remedy {
-		return report.Remedy{Steps: change.Delete(change.Pod(p.Namespace, p.Name)), Caution: "Pod networking on the node may be interrupted until the DaemonSet has recreated the pod."}
+		return report.Remedy{Steps: change.Delete(change.Pod(p.Namespace, p.Name)), Cautions: report.Warn(report.CautionAvailability, "Pod networking on the node may be interrupted until the DaemonSet has recreated the pod.")}
 	})
 	readNetworkLog = onNetworkPod(func(p *corev1.Pod) report.Remedy {
 		return report.Remedy{Steps: change.Inspect(p.Namespace, "logs", p.Name, "--all-containers", "--tail=50")}

@@ -51,9 +51,7 @@ func (n *Node) RemedyFor(m signatures.Match) report.Remedy {
 		r = step(n)
 	}
 	r.Summary = n.expandPlaceholders(m.Fix)
-	if m.Caution != "" {
-		r.Caution = m.Caution
-	}
+	r.Warn(m.Caution.Kind, m.Caution.Text)
 	return r
 }
 
@@ -71,7 +69,7 @@ func RestartsKubelet(n *Node) report.Remedy { return report.Remedy{Steps: n.Rest
 func EnablesKubelet(n *Node) report.Remedy  { return report.Remedy{Steps: n.EnableKubelet()} }
 func ReadsKubeletLog(n *Node) report.Remedy { return report.Remedy{Steps: n.ReadKubeletLog()} }
 func RestartsRuntime(n *Node) report.Remedy {
-	return report.Remedy{Steps: n.RestartRuntime(), Caution: n.runtimeCaution()}
+	return report.Remedy{Steps: n.RestartRuntime(), Cautions: n.runtimeCautions()}
 }
 
 // RestartsRuntimeAndKubelet restarts only one of them where that restarts the other too.
@@ -88,7 +86,7 @@ func RepairsRuntime(n *Node) report.Remedy {
 	if n.isTalos() || n.described() == nil {
 		return report.Remedy{Steps: n.ReadRuntimeLog()}
 	}
-	return report.Remedy{Steps: n.ReadRuntimeLog().Then(n.RestartRuntime()), Caution: n.runtimeCaution()}
+	return report.Remedy{Steps: n.ReadRuntimeLog().Then(n.RestartRuntime()), Cautions: n.runtimeCautions()}
 }
 
 func sharesMounts(n *Node) report.Remedy {

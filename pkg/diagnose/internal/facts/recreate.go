@@ -12,6 +12,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
 // recreateBare plans a new pod for one without a controller. The command creates a copy and deletes nothing: lines that are pasted
@@ -27,7 +28,7 @@ func (in intent) recreateBare(why string) plan {
 		harm = "would not fit"
 	}
 	if harm != "" {
-		p := plan{delivery: fromPodSpec, applies: in.want, caution: fmt.Sprintf("Recreating it deletes the pod%s.", lostWith(pod))}
+		p := plan{delivery: fromPodSpec, applies: in.want, cautions: deletionCaution("Recreating it deletes the pod", pod)}
 		with := ""
 		if !in.want.Empty() {
 			with, p.steps = " with "+in.want.String(), change.SetResources(change.Pod(pod.Namespace, pod.Name), in.want).Manual()
@@ -40,18 +41,18 @@ func (in intent) recreateBare(why string) plan {
 		p.node = pod.Spec.NodeName
 	}
 	name := copyName(pod.Name, func(name string) bool { return c.Snap != nil && named(c.Snap.Pods, pod.Namespace, name) != nil })
-	p.steps, p.caution = copyOf(pod, name, p.node, in.want)
+	p.steps, p.cautions = copyOf(pod, name, p.node, in.want)
 	return p
 }
 
 // CopyOn is the command that creates an ended pod again, under another name and bound to a node.
-func CopyOn(pod *corev1.Pod, node string) (steps change.Steps, caution string) {
+func CopyOn(pod *corev1.Pod, node string) (steps change.Steps, cautions report.Cautions) {
 	pod = pod.DeepCopy()
 	pod.Spec.NodeName = "" // so that the patch names the node even if it is the same
 	return copyOf(pod, copyName(pod.Name, func(string) bool { return false }), node, change.Resources{})
 }
 
-func copyOf(pod *corev1.Pod, name, node string, want change.Resources) (steps change.Steps, caution string) {
+func copyOf(pod *corev1.Pod, name, node string, want change.Resources) (steps change.Steps, cautions report.Cautions) {
 	spec := want.Spec()
 	if node == "" && pod.Spec.NodeName != "" {
 		spec["nodeName"] = nil
@@ -61,11 +62,11 @@ func copyOf(pod *corev1.Pod, name, node string, want change.Resources) (steps ch
 	if len(pod.Spec.EphemeralContainers) > 0 {
 		spec["ephemeralContainers"] = nil // forbidden on create
 	}
-	caution = fmt.Sprintf("It runs the pod again, as %s.", name)
+	cautions = report.Warn(report.CautionSideEffect, fmt.Sprintf("It runs the pod again, as %s.", name))
 	if Active(pod) {
-		caution = fmt.Sprintf("This creates a copy, %s. Delete %s once the copy is ready.", name, pod.Name)
+		cautions = report.Warn(report.CautionPrecondition, fmt.Sprintf("This creates a copy, %s. Delete %s once the copy is ready.", name, pod.Name))
 	}
-	return change.Copy(change.Pod(pod.Namespace, pod.Name), name, nil, spec), caution
+	return change.Copy(change.Pod(pod.Namespace, pod.Name), name, nil, spec), cautions
 }
 
 // keepsNode says whether a copy stays bound to the pod's node. The pod does not show whether it was bound by its author or by the
@@ -152,7 +153,7 @@ func (in intent) job(o *owner) plan {
 	}
 	name := copyName(o.Name, func(name string) bool { return named(c.Snap.Jobs, o.Namespace, name) != nil })
 	spec := map[string]any{"selector": nil, "template": map[string]any{"metadata": change.Field(generated, "labels"), "spec": in.want.Spec()}}
-	return plan{summary: in.summary + " A Job's template is immutable, so this needs a new Job.", caution: fmt.Sprintf("It runs the Job again, as %s.", name),
+	return plan{summary: in.summary + " A Job's template is immutable, so this needs a new Job.", cautions: report.Warn(report.CautionSideEffect, fmt.Sprintf("It runs the Job again, as %s.", name)),
 		steps: change.Copy(o.Object, name, metadata, spec), delivery: fromTemplate, applies: in.want}
 }
 
@@ -167,10 +168,10 @@ func MoveManifest(pod *corev1.Pod) string {
 	return fmt.Sprintf("It is a static pod, of which kubectl deletes only the mirror: move its manifest away on node %s, and back when it is gone.", pod.Spec.NodeName)
 }
 
-// lostWith says what is lost with a deleted pod.
-func lostWith(pod *corev1.Pod) string {
+// deletionCaution completes a sentence about deleting a pod with the data that is lost.
+func deletionCaution(deletes string, pod *corev1.Pod) report.Cautions {
 	if slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.EmptyDir != nil }) {
-		return " and its emptyDir data"
+		return report.Warn(report.CautionDataLoss, deletes+" and its emptyDir data.")
 	}
-	return ""
+	return report.Warn(report.CautionRestart, deletes+".")
 }

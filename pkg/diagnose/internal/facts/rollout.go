@@ -13,13 +13,15 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
 // followUp is what brings a changed template to a pod. It has no steps where the controller does that by itself.
 type followUp struct {
 	steps change.Steps
 	// why explains the steps, and byHand replaces them in a fix without commands.
-	why, byHand, caution string
+	why, byHand string
+	cautions    report.Cautions
 }
 
 func (c *Pod) rollout(o *owner) followUp {
@@ -28,7 +30,7 @@ func (c *Pod) rollout(o *owner) followUp {
 		return followUp{why: "The next Job of " + o.title() + " gets the change."}
 	case o.deployment != nil && o.deployment.Spec.Paused:
 		return followUp{steps: change.Resume(o.Object), why: "The Deployment is paused, so its rollout must be resumed.", byHand: "Then resume the paused Deployment.",
-			caution: "Resuming also rolls out every other change made while it was paused."}
+			cautions: report.Warn(report.CautionSideEffect, "Resuming also rolls out every other change made while it was paused.")}
 	case o.Kind == "StatefulSet":
 		return c.statefulSetRollout(o)
 	case c.Ended():
@@ -52,7 +54,7 @@ func deleting(why string, pods ...*corev1.Pod) followUp {
 	f.steps = change.Delete(edits[0].Object).Flags(names[1:]...).Making(change.Deletes, edits...)
 	listed := check.Noun(len(pods), "pod") + " " + check.Join(names)
 	f.byHand = fmt.Sprintf("%s Delete %s afterwards.", why, listed)
-	f.caution = fmt.Sprintf("It deletes %s%s.", listed, lostWith(pods[0]))
+	f.cautions = deletionCaution("It deletes "+listed, pods[0])
 	return f
 }
 
@@ -75,8 +77,8 @@ func (c *Pod) statefulSetRollout(o *owner) followUp {
 	}
 	if index >= 0 && index < partition {
 		f = followUp{steps: setPartition(index), why: fmt.Sprintf("Its partition of %d keeps this pod on the old revision.", partition),
-			byHand:  fmt.Sprintf("Also lower its partition from %d to %d.", partition, index),
-			caution: fmt.Sprintf("Lowering the partition to %d updates this pod and all above it.", index)}
+			byHand:   fmt.Sprintf("Also lower its partition from %d to %d.", partition, index),
+			cautions: report.Warn(report.CautionRestart, fmt.Sprintf("Lowering the partition to %d updates this pod and all above it.", index))}
 		partition = index
 	}
 	unready := c.blocking(o, partition, false)
@@ -91,7 +93,7 @@ func (c *Pod) statefulSetRollout(o *owner) followUp {
 	if unseen := int(set.Status.Replicas-set.Status.ReadyReplicas) - len(unready); unseen > 0 && len(replicas(c)) < int(set.Status.Replicas) && partition == 0 {
 		d.why += fmt.Sprintf(" Delete its %s too.", check.Plural(unseen, "other unready pod"))
 	}
-	return followUp{f.steps.Then(d.steps), sentences(f.why, d.why), sentences(f.byHand, d.byHand), sentences(d.caution, f.caution)}
+	return followUp{f.steps.Then(d.steps), sentences(f.why, d.why), sentences(f.byHand, d.byHand), d.cautions.And(f.cautions)}
 }
 
 // blocking are the pods of a StatefulSet that are not ready, from an index on: each of them stops the rollout, and with
@@ -149,7 +151,7 @@ func (in intent) unchanged() plan {
 		return plan{summary: in.summary, steps: change.Rollout("restart", o.Object), delivery: byRollout}
 	}
 	d := deleting("", c.Object)
-	return plan{summary: in.summary, caution: d.caution, steps: d.steps, delivery: fromPodSpec}
+	return plan{summary: in.summary, cautions: d.cautions, steps: d.steps, delivery: fromPodSpec}
 }
 
 // counts are how many pods a rollout creates and how many old ones exist. With surge, each old pod stays until a new one is ready.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
 // vpaUpdates reads the note that the VerticalPodAutoscaler's webhook leaves on a pod, such as "Pod resources updated by web:
@@ -69,7 +70,7 @@ func (in intent) autoscaled() (plan, bool) {
 	return plan{
 		summary: fmt.Sprintf("Set %s for container %s in the containerPolicies of VerticalPodAutoscaler %s, which overrides the template, then recreate the pod. %s",
 			check.Join(said), k.Name, check.Cut(name, 80), in.summary),
-		caution:  "The patch replaces the whole list of containerPolicies: merge it with the entries that are there.",
+		cautions: report.Warn(report.CautionOverwrite, "The patch replaces the whole list of containerPolicies: merge it with the entries that are there."),
 		steps:    change.MergePatch(vpa, change.Field([]any{policy}, "spec", "resourcePolicy", "containerPolicies")).Manual(),
 		delivery: fromPodSpec, applies: applies,
 	}, true

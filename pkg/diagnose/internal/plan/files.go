@@ -77,9 +77,11 @@ func (s *search) tryFiles(out *report.Plan) (*outcome, error) {
 		}
 	}
 	slices.Sort(applied.Pending)
-	out.Steps, out.Applied = []report.PlanStep{newStep(changes, s.start, after)}, applied
-	blockers := s.warnings(after)
-	out.Steps[0].Cautions = append(out.Steps[0].Cautions, blockers...)
+	var blockers report.Cautions
+	for _, text := range s.warnings(after) {
+		blockers = blockers.Warn(report.CautionAvailability, text)
+	}
+	out.Steps, out.Applied = []report.PlanStep{newStep(changes, blockers, s.start, after)}, applied
 	switch saving := s.saving(s.start, after); {
 	case saving <= -s.least || len(applied.Drift)+len(applied.Pending)+len(blockers) > 0:
 		out.Severity = report.Warning

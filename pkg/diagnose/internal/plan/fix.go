@@ -17,7 +17,7 @@ type fix struct {
 	// target names the object, and action says what is done to it.
 	target, action string
 	risk           report.Risk
-	cautions       []string
+	cautions       report.Cautions
 	// steps are built for the world that they apply to, since an earlier fix may have changed the same list; none where there is
 	// nothing to change.
 	steps func(*world) change.Steps
@@ -109,7 +109,7 @@ func appendNew(fixes []*fix, f *fix) []*fix {
 }
 
 // managedBy warns of a tool that would undo a change made with kubectl.
-func managedBy(target string, m *metav1.ObjectMeta) []string {
+func managedBy(target string, m *metav1.ObjectMeta) report.Cautions {
 	has := func(keys ...string) bool {
 		for _, key := range keys {
 			if m.Labels[key] != "" || m.Annotations[key] != "" {
@@ -129,5 +129,5 @@ func managedBy(target string, m *metav1.ObjectMeta) []string {
 	default:
 		return nil
 	}
-	return []string{fmt.Sprintf("%s manages %s and would undo a change made with kubectl. Make it in the source.", tool, target)}
+	return report.Warn(report.CautionReverted, fmt.Sprintf("%s manages %s and would undo a change made with kubectl. Make it in the source.", tool, target))
 }

@@ -63,7 +63,7 @@ func (x *fixer) release(h placement.Hold) *fix {
 			return x.createPDB(h.Pod)
 		}
 	case autoscaler.NotSafeToEvict:
-		return x.annotate(h.Pod, autoscaler.SafeToEvict, "", "remove safe-to-evict", "Ask its owner first.")
+		return x.annotate(h.Pod, autoscaler.SafeToEvict, "", "remove safe-to-evict", report.Warn(report.CautionPrecondition, "Ask its owner first."))
 	case autoscaler.LocalStorage:
 		return x.dropEmptyDirs(h)
 	}
@@ -89,7 +89,7 @@ func (x *fixer) dropEmptyDirs(h placement.Hold) *fix {
 		names = append(names, v.Name)
 	}
 	list := strings.Join(names, ",")
-	return x.annotate(h.Pod, autoscaler.SafeLocalVolumes, list, "evict with emptyDir", "Its pods lose the data in "+list+", now and at each scale-down.")
+	return x.annotate(h.Pod, autoscaler.SafeLocalVolumes, list, "evict with emptyDir", report.Warn(report.CautionDataLoss, "Its pods lose the data in "+list+", now and at each scale-down."))
 }
 
 // createPDB makes the pods of a workload in kube-system evictable.
@@ -108,7 +108,7 @@ func (x *fixer) createPDB(pod *corev1.Pod) *fix {
 			Making(change.Modifies, change.Creation(o, pdb))
 		f := &fix{target: name, action: "create a PDB", risk: report.WeakerPDB, steps: func(*world) change.Steps { return steps }}
 		if len(x.podsOf[name]) == 1 {
-			f.risk, f.cautions = report.Downtime, []string{name + " has a single replica, which is down while it moves. A second replica avoids that."}
+			f.risk, f.cautions = report.Downtime, report.Warn(report.CautionAvailability, name+" has a single replica, which is down while it moves. A second replica avoids that.")
 		}
 		return f
 	})
@@ -137,7 +137,7 @@ func (x *fixer) raiseThreshold() *fix {
 			steps := change.JSONPatch(objectOf(of.ref), change.Op{Op: "add", Path: fmt.Sprintf("/spec/template/spec/containers/%d/%s/-", i, field),
 				Value: fmt.Sprintf("--%s=%v", autoscaler.FlagUtilization, raisedThreshold)})
 			return &fix{target: "Cluster Autoscaler", action: fmt.Sprint("utilization threshold ", raisedThreshold), risk: report.ClusterSetting,
-				cautions: append([]string{"A threshold that a node group has at the cloud provider overrides the flag."}, managedBy("Cluster Autoscaler", of.ObjectMeta)...),
+				cautions: managedBy("Cluster Autoscaler", of.ObjectMeta).Warn(report.CautionPrecondition, "A threshold that a node group has at the cloud provider overrides the flag."),
 				steps:    func(*world) change.Steps { return steps },
 				setting: func(k *placement.Known) {
 					k.Groups = slices.Clone(k.Groups)

@@ -37,7 +37,7 @@ func (x *fixer) ignorePreferences() *fix {
 }
 
 // setVariable is nil where Karpenter's Deployment was not read, or where a flag or a reference decides the setting.
-func (x *fixer) setVariable(name, flag, value, action, caution string, effect func(*placement.Known)) *fix {
+func (x *fixer) setVariable(name, flag, value, action, sideEffect string, effect func(*placement.Known)) *fix {
 	d, container := x.facts.KarpenterDeployment()
 	if d == nil || slices.ContainsFunc(slices.Concat(container.Command, container.Args), func(arg string) bool { return strings.Contains(arg, flag) }) ||
 		len(container.EnvFrom) > 0 || slices.ContainsFunc(container.Env, func(e corev1.EnvVar) bool { return e.Name == name && e.ValueFrom != nil }) {
@@ -45,6 +45,6 @@ func (x *fixer) setVariable(name, flag, value, action, caution string, effect fu
 	}
 	steps := change.StrategicPatch(change.Object{APIVersion: "apps/v1", Kind: "Deployment", Namespace: d.Namespace, Name: d.Name},
 		change.Field([]any{map[string]any{"name": container.Name, "env": []corev1.EnvVar{{Name: name, Value: value}}}}, "spec", "template", "spec", "containers"))
-	return &fix{target: "Karpenter", action: action, risk: report.ClusterSetting, cautions: append([]string{caution}, managedBy("Karpenter", &d.ObjectMeta)...),
+	return &fix{target: "Karpenter", action: action, risk: report.ClusterSetting, cautions: managedBy("Karpenter", &d.ObjectMeta).Warn(report.CautionSideEffect, sideEffect),
 		steps: func(*world) change.Steps { return steps }, setting: effect}
 }

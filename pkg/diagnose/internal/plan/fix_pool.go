@@ -52,7 +52,7 @@ func (x *fixer) raiseLimits(pool *karpenter.NodePool) *fix {
 			return nil
 		}
 		f := poolFix(pool, action, setting(pool, raised, "spec", "limits"))
-		f.cautions = append(f.cautions, fmt.Sprintf("The higher limit lets NodePool %s grow back to its present size.", pool.Name))
+		f.cautions = f.cautions.Warn(report.CautionSideEffect, fmt.Sprintf("The higher limit lets NodePool %s grow back to its present size.", pool.Name))
 		return f
 	})
 }
@@ -107,7 +107,7 @@ func (x *fixer) raiseBudget(pool *karpenter.NodePool, reason karpenter.Reason, l
 	f := poolFix(pool, action, steps)
 	for _, b := range budget.NewPool(pool.Disruption()).Budgets {
 		if allowed, err := b.Allowed(nodes, x.world.known.Now); err == nil && allowed == 0 && ever == 0 && b.Schedule != nil && b.AppliesTo(reason) {
-			f.cautions = append(f.cautions, fmt.Sprintf("The budgets of NodePool %s block %s at all times. This opens the window %q, which is active now.", pool.Name, reason, *b.Schedule))
+			f.cautions = f.cautions.Warn(report.CautionSideEffect, fmt.Sprintf("The budgets of NodePool %s block %s at all times. This opens the window %q, which is active now.", pool.Name, reason, *b.Schedule))
 		}
 	}
 	return f

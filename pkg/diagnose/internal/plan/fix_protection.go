@@ -47,12 +47,12 @@ func (x *fixer) unprotectPods(b disruption.Blocker) *fix {
 	if pod == nil || !b.Until.IsZero() {
 		return nil
 	}
-	return x.annotate(pod, karpenter.DoNotDisruptAnnotation, "", "remove do-not-disrupt", "Ask its owner first.")
+	return x.annotate(pod, karpenter.DoNotDisruptAnnotation, "", "remove do-not-disrupt", report.Warn(report.CautionPrecondition, "Ask its owner first."))
 }
 
 // annotate sets an annotation on the pods of a workload, or removes it if the value is empty. It changes the template too: a recreated
 // pod would block its next node.
-func (x *fixer) annotate(pod *corev1.Pod, key, value, action, caution string) *fix {
+func (x *fixer) annotate(pod *corev1.Pod, key, value, action string, cautions report.Cautions) *fix {
 	ref, ok := x.replicated(pod)
 	name := workloadName(ref)
 	if !ok {
@@ -74,12 +74,12 @@ func (x *fixer) annotate(pod *corev1.Pod, key, value, action, caution string) *f
 		if o := x.workloads[name]; o != nil {
 			meta = o.ObjectMeta
 		}
-		effect := "Restarts "
+		effect := report.Warn(report.CautionRestart, "Restarts "+name+".")
 		if ref.Kind.Kind == workload.ReplicaSet.Kind { // which does not roll out
-			effect = "Allows evicting "
+			effect = report.Warn(report.CautionRestart, "Allows evicting "+name+".")
 		}
 		return &fix{target: name, action: action, risk: report.Protection, steps: func(*world) change.Steps { return steps },
-			cautions: append([]string{effect + name + ". " + caution}, managedBy(name, meta)...)}
+			cautions: effect.And(cautions).And(managedBy(name, meta))}
 	})
 }
 
@@ -130,7 +130,7 @@ func (x *fixer) relaxPDB(name types.NamespacedName) *fix {
 		}}
 		if len(pods) == 1 {
 			f.risk = report.Downtime
-			f.cautions = append(f.cautions, fmt.Sprintf("%s protects a single replica, which is down while it moves. A second replica avoids that.", target))
+			f.cautions = f.cautions.Warn(report.CautionAvailability, fmt.Sprintf("%s protects a single replica, which is down while it moves. A second replica avoids that.", target))
 		}
 		return f
 	})
@@ -151,13 +151,14 @@ func (x *fixer) dropDuplicatePDBs(names []types.NamespacedName) *fix {
 			return int(b.Status.DesiredHealthy) - int(a.Status.DesiredHealthy)
 		})
 		var steps change.Steps
-		var dropped, cautions []string
+		var dropped []string
+		var cautions report.Cautions
 		for _, pdb := range all[1:] {
 			steps = steps.Then(change.Delete(change.PodDisruptionBudget(pdb.Namespace, pdb.Name)))
-			dropped, cautions = append(dropped, pdb.Name), append(cautions, managedBy("PDB "+pdb.Namespace+"/"+pdb.Name, &pdb.ObjectMeta)...)
+			dropped, cautions = append(dropped, pdb.Name), cautions.And(managedBy("PDB "+pdb.Namespace+"/"+pdb.Name, &pdb.ObjectMeta))
 		}
 		target := "PDB " + all[0].Namespace + "/" + strings.Join(dropped, ",")
 		return &fix{target: target, action: "delete the duplicate", risk: report.WeakerPDB, steps: func(*world) change.Steps { return steps },
-			cautions: append(cautions, fmt.Sprintf("This deletes %s. PDB %s selects the same pods, is at least as strict, and stays.", target, all[0].Name))}
+			cautions: cautions.Warn(report.CautionAvailability, fmt.Sprintf("This deletes %s. PDB %s selects the same pods, is at least as strict, and stays.", target, all[0].Name))}
 	})
 }

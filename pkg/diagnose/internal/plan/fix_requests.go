@@ -103,11 +103,11 @@ func (s *search) lowerRequests(of *owner, nodes map[string]*disruption.Node) *ov
 			o.on[n.Name()], o.worth = n, o.worth+s.worthOf(n)*shareOf(freed, n.Node.Status.Allocatable)
 		}
 	}
-	caution := fmt.Sprintf("Restarts %s and lowers %s. Usage is the busiest replica's in %s: check its peaks first.", name, check.Join(lowered), s.usage.source)
+	cautions := report.Warn(report.CautionRestart, fmt.Sprintf("Restarts %s and lowers %s. Usage is the busiest replica's in %s: check its peaks first.", name, check.Join(lowered), s.usage.source))
 	if s.usage.targetsErr != nil {
-		caution += " HPAs were not read; one with a utilization target would add replicas."
+		cautions = cautions.Warn(report.CautionSideEffect, "HPAs were not read; one with a utilization target would add replicas.")
 	}
-	o.fix = &fix{target: name, action: "lower requests", risk: report.LowerRequests, cautions: append([]string{caution}, managedBy(name, of.ObjectMeta)...),
+	o.fix = &fix{target: name, action: "lower requests", risk: report.LowerRequests, cautions: cautions.And(managedBy(name, of.ObjectMeta)),
 		steps: func(*world) change.Steps { return steps }}
 	if of.interrupts {
 		o.fix.risk = report.Downtime

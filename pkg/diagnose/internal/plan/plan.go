@@ -95,14 +95,15 @@ func (s *search) propose(out *report.Plan) *outcome {
 	steps, useless := s.run()
 	at := s.start
 	for _, st := range steps {
-		r := newStep(summaries(st.fixes), at, st.outcome)
-		r.Risk, r.Command, r.Edits = riskOf(st.fixes), st.steps.String(), st.steps.Edits()
+		var cautions report.Cautions
 		for _, f := range st.fixes {
-			r.Cautions = append(r.Cautions, f.cautions...)
+			cautions = cautions.And(f.cautions)
 			if slices.ContainsFunc(s.oversized, func(o *oversized) bool { return o.fix == f }) {
 				out.Usage = s.usage.source
 			}
 		}
+		r := newStep(summaries(st.fixes), cautions, at, st.outcome)
+		r.Risk, r.Command, r.Edits = riskOf(st.fixes), st.steps.String(), st.steps.Edits()
 		out.Steps, out.Severity, at = append(out.Steps, r), report.Info, st.outcome
 	}
 	for _, f := range useless {
@@ -112,14 +113,16 @@ func (s *search) propose(out *report.Plan) *outcome {
 	return at
 }
 
-func newStep(changes []string, before, after *outcome) report.PlanStep {
+func newStep(changes []string, cautions report.Cautions, before, after *outcome) report.PlanStep {
 	saves := placement.Size{Nodes: before.size.Nodes - after.size.Nodes, Cores: before.size.Cores - after.size.Cores, Cost: before.size.Cost - after.size.Cost,
 		Unpriced: before.size.Unpriced + after.size.Unpriced}
-	return report.PlanStep{Summary: strings.Join(changes, "; "), Changes: changes, Risk: report.PodsMove, After: sizeOf(after.size), Saves: sizeOf(saves), Cautions: losses(before, after)}
+	cautions = losses(before, after).And(cautions)
+	return report.PlanStep{Summary: strings.Join(changes, "; "), Changes: changes, Risk: report.PodsMove, After: sizeOf(after.size), Saves: sizeOf(saves),
+		Warnings: cautions, Cautions: cautions.Texts()}
 }
 
 // losses warn of the pods that do not survive the nodes that a step adds to those removed.
-func losses(before, after *outcome) (cautions []string) {
+func losses(before, after *outcome) (cautions report.Cautions) {
 	earlier := before.removed()
 	var bare, jobs []string
 	for name, n := range after.removed() {
@@ -135,10 +138,10 @@ func losses(before, after *outcome) (cautions []string) {
 		}
 	}
 	if slices.Sort(bare); len(bare) > 0 {
-		cautions = append(cautions, fmt.Sprintf("Evicts %s without a controller, which nothing recreates: %s.", check.Plural(len(bare), "pod"), scaledown.Some(bare)))
+		cautions = cautions.Warn(report.CautionDataLoss, fmt.Sprintf("Evicts %s without a controller, which nothing recreates: %s.", check.Plural(len(bare), "pod"), scaledown.Some(bare)))
 	}
 	if slices.Sort(jobs); len(jobs) > 0 {
-		cautions = append(cautions, fmt.Sprintf("Evicts %s, whose work starts over: %s.", check.Plural(len(jobs), "running Job pod"), scaledown.Some(jobs)))
+		cautions = cautions.Warn(report.CautionRestart, fmt.Sprintf("Evicts %s, whose work starts over: %s.", check.Plural(len(jobs), "running Job pod"), scaledown.Some(jobs)))
 	}
 	return cautions
 }

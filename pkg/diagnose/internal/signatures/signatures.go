@@ -24,11 +24,11 @@ type Signature struct {
 	Reason  report.Reason `json:"reason"`
 	Pattern string        `json:"pattern"`
 	// Key is what the message is about, such as an image or a taint.
-	Key      string `json:"key,omitempty"`
-	Headline string `json:"headline,omitempty"`
-	Fix      string `json:"fix,omitempty"`
-	ShortFix string `json:"shortFix,omitempty"`
-	Caution  string `json:"caution,omitempty"`
+	Key      string         `json:"key,omitempty"`
+	Headline string         `json:"headline,omitempty"`
+	Fix      string         `json:"fix,omitempty"`
+	ShortFix string         `json:"shortFix,omitempty"`
+	Caution  report.Caution `json:"caution,omitzero"`
 	// Confidence is the most that the match supports. It is set where the message only suggests the cause.
 	Confidence report.Confidence `json:"confidence,omitempty"`
 	// Step names the command for the fix. Its user maps the name to a command.
@@ -96,7 +96,7 @@ func (t *Table) Match(message string) (Match, bool) {
 		}
 		expand := func(template string) string { return string(re.ExpandString(nil, template, message, at)) }
 		m := Match{Signature: e.Signature, Groups: re.FindStringSubmatch(message)}
-		m.Key, m.Headline, m.Fix, m.Caution = expand(e.Key), check.Headline(expand(e.Headline)), expand(e.Fix), expand(e.Caution)
+		m.Key, m.Headline, m.Fix, m.Caution.Text = expand(e.Key), check.Headline(expand(e.Headline)), expand(e.Fix), expand(e.Caution.Text)
 		m.Values = make(map[string]string, len(e.Values))
 		for name, value := range e.Values {
 			m.Values[name] = expand(value)

@@ -30,7 +30,7 @@ func Figures(c *facts.Pod, k facts.Container, how, after string) []report.Figure
 		if k.Status.RestartCount > 0 {
 			text += " in the last run"
 		}
-		out = append(out, report.Figure{Name: UptimeFigure, Text: text})
+		out = append(out, report.FigureUptime.Row(text))
 	}
 	return out
 }
@@ -52,6 +52,3 @@ func MemoryVolumes(c *facts.Pod) []corev1.Volume {
 	}
 	return out
 }
-
-// UptimeFigure names the figure with the length of the last run, which gives way to a cause.
-const UptimeFigure = "uptime"

@@ -45,7 +45,7 @@ func HookFailed(c *facts.Pod, k facts.Container) (HookFailure, bool) {
 	}
 	_, output, ok := strings.Cut(message, "message: ")
 	if output = strings.Trim(output, `" `); ok && output != "" {
-		h.Figures = []report.Figure{{Name: "message", Text: check.Clip(output)}}
+		h.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(output))}
 	}
 	return h, h.Evidence.Source != ""
 }

@@ -197,9 +197,6 @@ func (p ProbeFailure) Fix() string {
 	return fix
 }
 
-// CPUFigure names a guess from the spec, which gives way to what was measured.
-const CPUFigure = "cpu"
-
 // Figure shows what the probe met.
 func (p ProbeFailure) Figure() []report.Figure {
 	text, _ := p.Answer()
@@ -209,11 +206,11 @@ func (p ProbeFailure) Figure() []report.Figure {
 	if p.Failed.Count > 1 {
 		text += "; failed " + check.Times(uint64(p.Failed.Count))
 	}
-	out := []report.Figure{{Name: "probe", Text: text}}
+	out := []report.Figure{report.FigureProbe.Row(text)}
 	const little = 500 // millicores: one busy thread then waits half of the time or more
 	slow := p.early || p.refusedSoon || p.Reason == StartupProbeFailed && !p.answered() || p.result() == "Timeout" || p.result() == "SlowCommand"
 	if slow && p.portAdvice() == "" && !p.CPULimit.IsZero() && p.CPULimit.MilliValue() <= little {
-		out = append(out, report.Figure{Name: CPUFigure, Text: fmt.Sprintf("limits.cpu of %s may be slowing the container", &p.CPULimit)})
+		out = append(out, report.FigureCPU.Row(fmt.Sprintf("limits.cpu of %s may be slowing the container", &p.CPULimit)))
 	}
 	return out
 }

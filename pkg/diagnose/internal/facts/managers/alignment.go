@@ -56,7 +56,7 @@ func Alignment(c *facts.Pod) []report.Figure {
 	}
 	const most = 4
 	if len(out) > most {
-		out = append(out[:most-1], report.Figure{Name: "others", Text: fmt.Sprintf("%d more NUMA nodes: -o wide", len(out)-most+1)})
+		out = append(out[:most-1], report.FigureOthers.Row(fmt.Sprintf("%d more NUMA nodes: -o wide", len(out)-most+1)))
 	}
 	return out
 }
@@ -158,7 +158,7 @@ func (n *Node) machineTable(m CPUMap) []report.Figure {
 		out = append(out, report.Figure{Name: numaName(node.ID), Marks: strings.Repeat("#", full) + strings.Repeat(m.restMark(), cells-full), Text: strings.Join(parts, ", ")})
 	}
 	if len(nodes) > mostRows {
-		out = append(out, report.Figure{Name: "others", Text: fmt.Sprintf("%d more NUMA nodes: -o wide", len(nodes)-mostRows)})
+		out = append(out, report.FigureOthers.Row(fmt.Sprintf("%d more NUMA nodes: -o wide", len(nodes)-mostRows)))
 	}
 	for group := range byResource(n.AllDevices()) {
 		if _, all := usage(group, nowhere); all > 0 {

@@ -14,9 +14,9 @@ func (n *Node) DeleteForPolicy(file string) []report.Remedy {
 	if steps := n.DeleteByPod(file); steps != nil {
 		if _, up, known := n.Ready(); known && !up {
 			return []report.Remedy{{
-				Summary: "Restore the old policy so that the kubelet starts. Then delete the checkpoint from a pod (the node has no shell) and set the new policy.",
-				Steps:   steps,
-				Caution: "Deleting the checkpoint discards its assignments: recreate the pods that keep running.",
+				Summary:  "Restore the old policy so that the kubelet starts. Then delete the checkpoint from a pod (the node has no shell) and set the new policy.",
+				Steps:    steps,
+				Cautions: report.Warn(report.CautionDataLoss, "Deleting the checkpoint discards its assignments: recreate the pods that keep running."),
 			}}
 		}
 	}
@@ -30,15 +30,15 @@ func (n *Node) DrainAndDelete(file string) []report.Remedy {
 	}
 	at := "/" + n.OnNode(strings.TrimPrefix(file, "/"))
 	if _, up, known := n.Ready(); known && !up && len(n.Supposed) == 0 {
-		caution := fmt.Sprintf("Running containers %s, so delete their pods afterwards. A reboot avoids this.", keep)
+		cautions := report.Warn(report.CautionPrecondition, fmt.Sprintf("Running containers %s, so delete their pods afterwards. A reboot avoids this.", keep))
 		if file != "/"+facts.CPUStatePath && file != "/"+facts.MemoryStatePath {
-			caution = "In-place resizes recorded in the checkpoint are lost."
+			cautions = report.Warn(report.CautionDataLoss, "In-place resizes recorded in the checkpoint are lost.")
 		}
 		// A drain would wait for a kubelet that does not run.
 		return []report.Remedy{{
-			Summary: fmt.Sprintf("Delete %s on the node and restart the kubelet, which writes a new checkpoint.", at),
-			Steps:   n.DeleteAndRestart(at),
-			Caution: caution,
+			Summary:  fmt.Sprintf("Delete %s on the node and restart the kubelet, which writes a new checkpoint.", at),
+			Steps:    n.DeleteAndRestart(at),
+			Cautions: cautions,
 		}}
 	}
 	return []report.Remedy{n.Drain(fmt.Sprintf("Drain the node, delete %s on it, and restart the kubelet.", at), "Without a drain, running containers "+keep+".")}

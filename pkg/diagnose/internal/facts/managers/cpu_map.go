@@ -179,7 +179,7 @@ func (m CPUMap) Figures(nodes []topology.NUMANode) []report.Figure {
 		out = append(out, m.Figure(n))
 	}
 	if left > 0 {
-		out = append(out, report.Figure{Name: "others", Text: fmt.Sprintf("%d NUMA nodes: -o wide", left)})
+		out = append(out, report.FigureOthers.Row(fmt.Sprintf("%d NUMA nodes: -o wide", left)))
 	}
 	return out
 }
@@ -288,7 +288,7 @@ func (n *Node) HoldersFigures() []report.Figure {
 	for i, h := range all {
 		const most = 4
 		if i == most-2 && len(all) >= most {
-			return append(out, report.Figure{Name: "others", Text: fmt.Sprintf("%d more pods", len(all)-i)})
+			return append(out, report.FigureOthers.Row(fmt.Sprintf("%d more pods", len(all)-i)))
 		}
 		out = append(out, report.Figure{Name: "CPUs", Text: fmt.Sprintf("%s assigned to %s", h.CPUs, h.Name)})
 	}

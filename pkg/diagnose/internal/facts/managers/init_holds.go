@@ -64,7 +64,7 @@ func (h InitHold) Remedy() report.Remedy {
 		}
 	}
 	return report.Remedy{Summary: "Give the init container the same CPU request as the first app container, or a fractional request.", Effect: effect,
-		Caution: "A fractional request keeps the pod Guaranteed as long as requests equal limits."}
+		Cautions: report.Warn(report.CautionNote, "A fractional request keeps the pod Guaranteed as long as requests equal limits.")}
 }
 
 // InitHolds are those of all pods of the node.

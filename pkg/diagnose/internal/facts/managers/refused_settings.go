@@ -42,7 +42,7 @@ func (n *Node) FaultRemedies(fault StartFault) []report.Remedy {
 		settings = "--set"
 	}
 	m, known := configErrors.Match(fault.Message)
-	r := report.Remedy{Summary: check.Clip(m.Fix), Caution: m.Caution}
+	r := report.Remedy{Summary: check.Clip(m.Fix), Cautions: report.Warn(m.Caution.Kind, m.Caution.Text)}
 	switch {
 	case !known:
 		r.Summary = fmt.Sprintf("Correct %s in %s.", cmp.Or(fault.Field, "the setting in the message"), settings)

@@ -195,8 +195,8 @@ func (e Edit) Remedy(goal string, limit uint64) report.Remedy {
 	}
 	if len(e.settings) == 0 {
 		r := c.Configure(strings.TrimSpace(goal+" "+e.note), want)
-		if len(k.EnvFrom) > 0 && program.HoldsOptions(e.env[0].Name) && r.Caution == "" {
-			r.Caution = fmt.Sprintf("If envFrom sets %s, add the options there instead: this command would hide that value.", e.env[0].Name)
+		if len(k.EnvFrom) > 0 && program.HoldsOptions(e.env[0].Name) {
+			r.Warn(report.CautionOverwrite, fmt.Sprintf("If envFrom sets %s, add the options there instead: this change would hide that value.", e.env[0].Name))
 		}
 		return r
 	}
@@ -212,8 +212,8 @@ func (e Edit) Remedy(goal string, limit uint64) report.Remedy {
 	return r
 }
 
-// Warn gives a remedy the risk of its numbers. What its command deletes or replaces comes first.
+// Warn gives a remedy the risk of its numbers.
 func Warn(r report.Remedy, format string, args ...any) report.Remedy {
-	r.Caution = strings.TrimSpace(r.Caution + " " + fmt.Sprintf(format, args...))
+	r.Warn(report.CautionSideEffect, fmt.Sprintf(format, args...))
 	return r
 }

@@ -2,7 +2,6 @@ package scaledown
 
 import (
 	"slices"
-	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -57,18 +56,15 @@ func (c *Cluster) Annotate(all []PodAnnotation, r report.Remedy) report.Remedy {
 		r.Steps = r.Steps.Then(change.AnnotatePods(same.namespace, pods[same], same.key, same.value))
 	}
 	r.Steps = r.Steps.Then(templates)
-	cautions := []string{r.Caution}
 	if len(restarted) > 0 {
-		// An answer shows only the first sentence, and both risks have to be in it.
-		cautions[0] = "Changing the template restarts the pods of " + Some(distinct(restarted)) + "."
-		if r.Caution != "" {
-			cautions[0] = strings.TrimSuffix(cautions[0], ".") + "; " + strings.ToLower(r.Caution[:1]) + r.Caution[1:]
-		}
+		r.Warn(report.CautionRestart, "Changing the template restarts the pods of "+Some(distinct(restarted))+".")
 	}
 	if len(unreached) > 0 {
-		cautions = append(cautions, "New pods of "+Some(distinct(unreached))+" do not get this change unless you also edit its pod template.")
+		r.Warn(report.CautionPrecondition, "New pods of "+Some(distinct(unreached))+" do not get this change unless you also edit its pod template.")
 	}
-	r.Caution = Sentences(append(cautions, sources...)...)
+	for _, source := range sources {
+		r.Warn(report.CautionReverted, source)
+	}
 	return r
 }
 

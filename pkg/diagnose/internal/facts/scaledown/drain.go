@@ -66,8 +66,8 @@ func (n *Node) OnlyFinalizer(finalizer string) (report.Finding, bool) {
 	f.Headline = "the instance is gone, but finalizer " + finalizer + " remains"
 	f.Reason, f.Key, f.ShortFix = "MachineGone", finalizer, "remove the finalizer"
 	f.Remedies = []report.Remedy{{Summary: "Remove the finalizer: nothing is left to drain or terminate. If this recurs, check the log of the controller that sets it.",
-		Steps:   change.RemoveFinalizers(change.Node(n.State.Node.Name)),
-		Caution: "The Node object is deleted immediately, without the finalizer's cleanup."}}
+		Steps:    change.RemoveFinalizers(change.Node(n.State.Node.Name)),
+		Cautions: report.Warn(report.CautionSideEffect, "The Node object is deleted immediately, without the finalizer's cleanup.")}}
 	return f, true
 }
 

@@ -42,11 +42,11 @@ func (n *Node) Blocks(pdb *policyv1.PodDisruptionBudget, pods []string, besides 
 		f.Figures = []report.Figure{{Name: "pods", Text: fmt.Sprintf("%d of %d healthy, %d required", s.CurrentHealthy, s.ExpectedPods, s.DesiredHealthy)}}
 	}
 	if text := n.awaited(pdb); text != "" {
-		f.Figures = append(f.Figures, report.Figure{Name: "cause", Text: text})
+		f.Figures = append(f.Figures, report.FigureCause.Row(text))
 	}
 	if failed := syncFailed(pdb); failed != nil {
 		f.Headline = fmt.Sprintf("PodDisruptionBudget %s/%s allows 0 disruptions (SyncFailed)", pdb.Namespace, pdb.Name)
-		f.Figures = append(f.Figures, report.Figure{Name: "message", Text: check.Clip(failed.Message)})
+		f.Figures = append(f.Figures, report.FigureMessage.Row(check.Clip(failed.Message)))
 	}
 	f.Remedies = ofOwner(pdb, n.pdbRemedies(pdb, pods))
 	if len(f.Remedies) == 0 {
@@ -153,9 +153,10 @@ func (n *Node) pdbRemedies(pdb *policyv1.PodDisruptionBudget, pods []string) []r
 				r.Summary = fmt.Sprintf("Configure %s %s for %d replicas, one more than minAvailable: %d. Its operator would revert a direct scale.", o.Kind, check.Cut(o.Name, 80), int64(s.DesiredHealthy)+1, s.DesiredHealthy)
 				r.Steps = change.OpenEditor(change.Object{APIVersion: o.APIVersion, Kind: o.Kind, Namespace: pdb.Namespace, Name: o.Name})
 			} else if w.rollsOut() {
-				r.Steps, r.Caution = change.Scale(w.Object, int64(s.DesiredHealthy)+1), w.source()
+				r.Steps = change.Scale(w.Object, int64(s.DesiredHealthy)+1)
+				r.Warn(report.CautionReverted, w.source())
 				if w.Object.Kind == "StatefulSet" {
-					r.Caution = strings.TrimSpace("Do this only if the application replicates its data: the new pod starts without any. " + r.Caution)
+					r.Warn(report.CautionPrecondition, "Do this only if the application replicates its data: the new pod starts without any.")
 				}
 			}
 		}
@@ -175,7 +176,7 @@ func (n *Node) pdbRemedies(pdb *policyv1.PodDisruptionBudget, pods []string) []r
 			steps = steps.Then(change.Delete(change.Pod(pdb.Namespace, strings.TrimPrefix(pod, pdb.Namespace+"/"))))
 		}
 		out = append(out, report.Remedy{Summary: fmt.Sprintf("Delete %s (not ready). A PodDisruptionBudget blocks eviction, not deletion.", Some(unready)),
-			Steps: steps, Caution: "A pod without a controller is not recreated."})
+			Steps: steps, Cautions: report.Warn(report.CautionDataLoss, "A pod without a controller is not recreated.")})
 	} else if len(unready) > 0 && !AlwaysAllow(pdb) {
 		out = append(out, report.Remedy{Summary: "Set unhealthyPodEvictionPolicy: AlwaysAllow to allow eviction of unready pods: " + Some(unready) + ".",
 			Steps:  change.MergePatch(PDBObject(pdb), change.Field(policyv1.AlwaysAllow, "spec", "unhealthyPodEvictionPolicy")),
@@ -237,15 +238,16 @@ func allowOne(pdb *policyv1.PodDisruptionBudget, scaled bool) (report.Remedy, bo
 		return report.Remedy{}, false
 	}
 	spec := map[string]any{"maxUnavailable": 1, "minAvailable": nil}
-	caution := ""
+	var cautions report.Cautions
 	if s.ExpectedPods <= 1 {
-		caution = "A single replica is unavailable until its replacement is ready."
+		cautions = report.Warn(report.CautionAvailability, "A single replica is unavailable until its replacement is ready.")
 	}
 	allows := max(0, 1-max(0, int64(s.ExpectedPods)-int64(s.CurrentHealthy)))
 	if !scaled {
 		stay := max(0, int64(s.CurrentHealthy)-1)
 		spec = map[string]any{"maxUnavailable": nil, "minAvailable": stay}
-		caution = "The selected pods have no scalable controller, so only an integer minAvailable works. A pod without a controller is not recreated."
+		cautions = report.Warn(report.CautionDataLoss, "A pod without a controller is not recreated.").
+			Warn(report.CautionNote, "The selected pods have no scalable controller, so only an integer minAvailable works.")
 		allows = max(0, int64(s.CurrentHealthy)-stay)
 	}
 	if s.ExpectedPods > 0 && allows <= 0 {
@@ -257,7 +259,7 @@ func allowOne(pdb *policyv1.PodDisruptionBudget, scaled bool) (report.Remedy, bo
 	}
 	return report.Remedy{Summary: "If the workload's owner agrees, allow one unavailable pod.",
 		Steps:  change.MergePatch(PDBObject(pdb), change.Field(spec, "spec")),
-		Effect: effect, Caution: caution}, true
+		Effect: effect, Cautions: cautions}, true
 }
 
 // replicated: the pods are of a kind whose replicas a person sets there. Those of an

@@ -2,7 +2,6 @@ package scaledown
 
 import (
 	"fmt"
-	"strings"
 
 	policyv1 "k8s.io/api/policy/v1"
 
@@ -36,8 +35,8 @@ func ofOwner(pdb *policyv1.PodDisruptionBudget, remedies []report.Remedy) []repo
 		back = fmt.Sprintf("Helm release %s manages this PodDisruptionBudget: change its values too, or the next upgrade reverts it.", check.Cut(release, 80))
 	}
 	for i := range remedies {
-		if edits := remedies[i].Steps.Edits(); len(edits) > 0 && edits[0].Object == PDBObject(pdb) && back != "" {
-			remedies[i].Caution = strings.TrimSpace(back + " " + remedies[i].Caution)
+		if edits := remedies[i].Steps.Edits(); len(edits) > 0 && edits[0].Object == PDBObject(pdb) {
+			remedies[i].Warn(report.CautionReverted, back)
 		}
 	}
 	return remedies

@@ -17,8 +17,8 @@ func (n *Node) FitFixes(pod placement.Pod) []report.Remedy {
 	for _, r := range pod.Reasons[:min(len(pod.Reasons), mostReasons)] {
 		if r.Enough {
 			out = append(out, n.in.InTemplate(pod.Pod, nil, report.Remedy{Summary: fmt.Sprintf("If pod %s needs no more, request at most %s of %s.", PodName(pod.Pod), Thousandths(r.Resource, r.Free), r.Resource),
-				Effect:  "node " + r.Example.Name() + " then has enough free capacity for the pod's requests",
-				Caution: "Make the change in the pod's controller. Topology spread, anti-affinity and other volumes were not checked."}))
+				Effect:   "node " + r.Example.Name() + " then has enough free capacity for the pod's requests",
+				Cautions: report.Warn(report.CautionPrecondition, "Make the change in the pod's controller. Topology spread, anti-affinity and other volumes were not checked.")}))
 		}
 		const others = "the pod then passes this scheduling check and the earlier ones; later checks were not simulated"
 		switch {

@@ -127,14 +127,14 @@ func (c *Cluster) InTemplate(pod *corev1.Pod, spec any, r report.Remedy) report.
 	switch {
 	case ok && w.Kind == workload.ReplicaSet.Kind:
 		r.Steps = change.Describe(w.Object)
-		r.Caution = Sentences("Changing a ReplicaSet does not update its running pods. Change the object that owns it, or recreate the pods afterwards.", r.Caution)
+		r.Warn(report.CautionPrecondition, "Changing a ReplicaSet does not update its running pods. Change the object that owns it, or recreate the pods afterwards.")
 	case w.rollsOut() && spec != nil:
 		r.Steps = change.StrategicPatch(w.Object, change.Field(spec, "spec", "template", "spec"))
-		r.Caution = Sentences("Changing the template restarts the pods of "+w.Object.String()+".", r.Caution)
+		r.Warn(report.CautionRestart, "Changing the template restarts the pods of "+w.Object.String()+".")
 	case w.rollsOut():
 		r.Steps = change.OpenEditor(w.Object)
 	}
-	r.Caution = Sentences(w.source(), r.Caution)
+	r.Warn(report.CautionReverted, w.source())
 	return r
 }
 

@@ -228,11 +228,11 @@ func (n *nodeView) loop(g refusedGroup, subject report.Subject) (report.Finding,
 	f.Arithmetic = fmt.Sprintf("%d rejected pods of one controller", count)
 	f.Reason, f.Key = rejectionIdentity(last.Status)
 	f.Headline = fmt.Sprintf("%s of %s %s rejected%s", check.Plural(count, "pod"), g.owner.Kind, g.owner.Name, within(g.first, g.last))
-	f.Figures = []report.Figure{{Name: "cause", Text: check.Cut(reasonCounts(reasons), 70)}}
+	f.Figures = []report.Figure{report.FigureCause.Row(check.Cut(reasonCounts(reasons), 70))}
 	f.Remedies = []report.Remedy{n.stopLoop(g), {
 		Summary: "Then delete the failed pods.",
 		Steps:   deleteFailedPods(g.namespace, last.Spec.NodeName),
-		Effect:  "Failed pods hold no CPUs, but they accumulate in the API server.", Caution: "This deletes every failed pod of the namespace on that node.",
+		Effect:  "Failed pods hold no CPUs, but they accumulate in the API server.", Cautions: report.Warn(report.CautionDataLoss, "This deletes every failed pod of the namespace on that node."),
 	}}
 	if reasons["TopologyAffinityError"] > 0 {
 		f.Remedies = append(f.Remedies, report.Remedy{Summary: "A NUMA-aware scheduler (NodeResourceTopologyMatch) avoids such nodes."})
@@ -256,7 +256,7 @@ func (n *nodeView) stopLoop(g refusedGroup) report.Remedy {
 			Steps: change.ExplainPod(last.Namespace, last.Name)}
 	}
 	stop.Steps = change.Scale(objectOf(ref), 0)
-	stop.Caution = "Scaling down also stops the running replicas."
+	stop.Warn(report.CautionAvailability, "Scaling down also stops the running replicas.")
 	return stop
 }
 

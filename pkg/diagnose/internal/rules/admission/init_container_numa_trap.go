@@ -55,7 +55,7 @@ func (n *nodeView) initTrap(a *admissionReplay, container string, subject report
 		n.ConfigEvidence("topologyManagerScope", a.from.Config.Kubelet.TopologyManagerScope, "container scope: the init container is placed without regard to later containers"))
 	f.Explains = []report.Code{report.TopologyAffinityRefused}
 	f.Headline = fmt.Sprintf("init container %s ties the pod to NUMA %s, which has too few CPUs", check.Join(dropped), ids(nodes))
-	f.Figures = a.figures(a.cpuWish(need), "cause", fmt.Sprintf("container %s must reuse the CPUs of %s, and needs %d", container, check.Join(dropped), need))
+	f.Figures = a.figures(a.cpuWish(need), report.FigureCause.Row(fmt.Sprintf("container %s must reuse the CPUs of %s, and needs %d", container, check.Join(dropped), need)))
 	f.Arithmetic = fmt.Sprintf("NUMA node %s: %d free or reusable < %d", ids(nodes), here, need)
 	if len(dropped) == 1 {
 		f.Remedies = a.requestRemedy(n, dropped[0], corev1.ResourceCPU, cpuQuantity(need))

@@ -267,7 +267,7 @@ func (n *nodeView) neverAnswered(a *admissionReplay, subject report.Subject) rep
 	f.Remedies = []report.Remedy{{Summary: "Keep the pod off this node. Change its CPU or memory request, or the CPU Manager policy options."}}
 	if size, lacks := a.lacksPageSize(); lacks && crash != nil {
 		f.Because[1] = n.ConfigEvidence("memoryManagerPolicy", "Static", means)
-		f.Figures = []report.Figure{{Name: "cause", Text: fmt.Sprintf("The pod requests %s, which the Static memory manager does not have on every NUMA node.", size)}}
+		f.Figures = []report.Figure{report.FigureCause.Row(fmt.Sprintf("The pod requests %s, which the Static memory manager does not have on every NUMA node.", size))}
 		f.Remedies[0].Summary = "Keep the pod off this node, or request a huge page size that the node has."
 	}
 	if a.answeredBy("1.38") {

@@ -33,7 +33,7 @@ func (n *nodeView) smtRefused(a *admissionReplay, smt cpumanager.SMTAlignmentErr
 			fmt.Sprintf("%s requests %s, but full-pcpus-only assigns whole cores of %d CPUs, and %d is not a multiple of %d.", who(container), check.Plural(smt.Requested, "CPU"), per, smt.Requested, per), because...)
 		f.Reason = notWholeCores
 		f.Headline = fmt.Sprintf("requests %s, but full-pcpus-only needs a multiple of %d", check.Plural(smt.Requested, "CPU"), per)
-		f.Figures = []report.Figure{{Name: "cause", Text: fmt.Sprintf("%s assigns only whole cores (full-pcpus-only)", n.Name)}}
+		f.Figures = []report.Figure{report.FigureCause.Row(fmt.Sprintf("%s assigns only whole cores (full-pcpus-only)", n.Name))}
 		f.Arithmetic = fmt.Sprintf("%d mod %d = %d, not 0", smt.Requested, per, smt.Requested%per)
 		for _, size := range []int{less, more} {
 			f.Remedies = append(f.Remedies, a.requestRemedy(n, container, corev1.ResourceCPU, cpuQuantity(size))...)
@@ -69,7 +69,7 @@ func (n *nodeView) smtRefused(a *admissionReplay, smt cpumanager.SMTAlignmentErr
 		f.Headline = "the kubelet does not count the init container's CPUs as free"
 		rule = fmt.Sprintf("%s needs %d more free CPUs on whole cores (full-pcpus-only)", n.Name, smt.Requested)
 	}
-	f.Figures = a.figures(a.cpuWish(smt.Requested), "cause", rule)
+	f.Figures = a.figures(a.cpuWish(smt.Requested), report.FigureCause.Row(rule))
 	f.Arithmetic = fmt.Sprintf("shared pool %s without cores %s = %s: %d < %d", pool, reserved, setOrNone(free), free.Size(), smt.Requested)
 	f.Remedies = append(a.cpuRemedies(n, container, min(free.Size(), smt.Requested-1)/per*per, -per), a.roomRemedies(n)...)
 	return f
@@ -86,7 +86,7 @@ func (n *nodeView) cpusExhausted(a *admissionReplay, container string, subject r
 		n.defaultSetEvidence(a, a.node.CPU.State.Default, "the shared pool"),
 		n.setAsideEvidence(a, "never assigned exclusively"))
 	f.Headline = fmt.Sprintf("requests %s, but %s on %s", check.Plural(need, "CPU"), onlyFree(fmt.Sprint(all.Size())), n.Name)
-	f.Figures = a.figures(a.cpuWish(need), "cause", "a Guaranteed pod with an integer CPU request needs exclusive CPUs")
+	f.Figures = a.figures(a.cpuWish(need), report.FigureCause.Row("a Guaranteed pod with an integer CPU request needs exclusive CPUs"))
 	f.Arithmetic = fmt.Sprintf("shared pool %s without the reserved %s = %s: %d < %d", a.node.CPU.State.Default, a.node.CPU.Reserved, setOrNone(free), all.Size(), need)
 	f.Remedies = append(a.cpuRemedies(n, container, min(all.Size(), need-1), -1), a.roomRemedies(n)...)
 	n.heldForInit(&f, need-all.Size())
@@ -111,7 +111,7 @@ func (n *nodeView) heldForInit(f *report.Finding, lacking int) {
 	if len(texts) > 1 {
 		why += fmt.Sprintf(", and more by init containers of %s", check.Plural(len(texts)-1, "other pod"))
 	}
-	f.Figures = []report.Figure{{Name: "cause", Text: why}} // the rule and who has the other CPUs matter no more
+	f.Figures = []report.Figure{report.FigureCause.Row(why)} // the rule and who has the other CPUs matter no more
 	f.Remedies = append([]report.Remedy{holds[0].Remedy()}, f.Remedies...)
 }
 

@@ -156,7 +156,7 @@ func (c *podView) deviceFinding(d deviceRefusal, again bool) report.Finding {
 		f.Figures = []report.Figure{{Name: "note", Text: fmt.Sprintf("the node now has %d; the device plugin had probably not registered yet", state.allocatable)}}
 	}
 	if d.says != "" {
-		f.Figures = []report.Figure{{Name: "message", Text: check.Clip(d.says)}}
+		f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(d.says))}
 	}
 	if state.unhealthy > 0 {
 		f.Figures = append(f.Figures, report.Figure{Name: "unhealthy", Text: fmt.Sprintf("%d of the node's %d, according to the device plugin", state.unhealthy, state.unhealthy+state.allocatable)})
@@ -239,8 +239,8 @@ func (c *podView) deviceRemedies(d deviceRefusal, s deviceState) []report.Remedy
 	anew := c.afresh()
 	if c.successor() != nil {
 		return []report.Remedy{{Summary: "Delete the failed pods. The kubelet does not retry them.",
-			Steps:   deleteFailedPods(c.Object.Namespace, c.Node.Name),
-			Caution: "This deletes every failed pod of the namespace on that node."}}
+			Steps:    deleteFailedPods(c.Object.Namespace, c.Node.Name),
+			Cautions: report.Warn(report.CautionDataLoss, "This deletes every failed pod of the namespace on that node.")}}
 	}
 	named := slices.ContainsFunc(c.Containers(), func(k facts.Container) bool { _, ok := k.Resources.Limits[d.resource]; return ok })
 	switch {

@@ -53,8 +53,8 @@ func (w resourceHints) fewest(a *admissionReplay) int {
 
 // figures are a line of text, and what the NUMA nodes had of a resource: one by one as
 // far as there is room, else together those that are alike.
-func (a *admissionReplay) figures(w resourceHints, name, text string) []report.Figure {
-	out := []report.Figure{{Name: name, Text: text}}
+func (a *admissionReplay) figures(w resourceHints, first report.Figure) []report.Figure {
+	out := []report.Figure{first}
 	if !w.drawn() {
 		for _, nodes := range w.alike(mostFigures - 1) {
 			out = append(out, w.share(nodes))

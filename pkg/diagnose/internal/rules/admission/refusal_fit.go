@@ -73,7 +73,7 @@ func (c *podView) fitRefused() []report.Finding {
 		if short.Used > short.Capacity {
 			// No scheduler fills a node so far: pods that have ended are in the sum.
 			f.Headline = "the kubelet probably still counted terminated pods"
-			f.Figures = []report.Figure{{Name: "cause", Text: fmt.Sprintf("the kubelet counted requests of %s, but allocatable is %s", short.short(short.Used), short.short(short.Capacity))}}
+			f.Figures = []report.Figure{report.FigureCause.Row(fmt.Sprintf("the kubelet counted requests of %s, but allocatable is %s", short.short(short.Used), short.short(short.Capacity)))}
 			c.countsEnded(&f)
 		}
 	}

@@ -39,7 +39,7 @@ func (n *nodeView) memoryRefused(a *admissionReplay, container string, subject r
 		w.free, w.total = a.memoryByNode(w.name)
 		most, at := w.most(1)
 		if most < r.Size && headline == "" {
-			headline, figures = fmt.Sprintf("requests %s, but no NUMA node has more than %s free", w.text(), check.Bytes(most)), a.figures(w, "cause", fmt.Sprintf("the Memory Manager on %s allocates memory per NUMA node", n.Name))
+			headline, figures = fmt.Sprintf("requests %s, but no NUMA node has more than %s free", w.text(), check.Bytes(most)), a.figures(w, report.FigureCause.Row(fmt.Sprintf("the Memory Manager on %s allocates memory per NUMA node", n.Name)))
 		}
 		because = append(because, a.requestEvidence(container, r.Type, fmt.Sprint(r.Size)))
 		because = append(because, n.memoryEvidence(a, w)...)
@@ -135,13 +135,13 @@ func (n *nodeView) groupConflict(a *admissionReplay, container string, subject r
 	f.Headline, f.Figures = headline, figures
 	f.Arithmetic = strings.Join(sums, "; ")
 	f.Remedies = append(append(a.memoryRemedies(n, container), a.roomRemedies(n)...),
-		report.Remedy{Summary: "Spread reservedMemory so that every NUMA node has the same allocatable memory.", Caution: "Drain the node and delete memory_manager_state before restarting the kubelet."})
+		report.Remedy{Summary: "Spread reservedMemory so that every NUMA node has the same allocatable memory.", Cautions: report.Warn(report.CautionPrecondition, "Drain the node and delete memory_manager_state before restarting the kubelet.")})
 	return f
 }
 
 // groupFigures are those of the memory, with what binds each NUMA node.
 func (a *admissionReplay) groupFigures(w resourceHints, node string) []report.Figure {
-	figures := a.figures(w, "cause", fmt.Sprintf("the Memory Manager on %s allocates memory per NUMA node", node))
+	figures := a.figures(w, report.FigureCause.Row(fmt.Sprintf("the Memory Manager on %s allocates memory per NUMA node", node)))
 	rows := w.alike(mostFigures - 1)
 	if w.drawn() {
 		rows = slices.Collect(slices.Chunk(w.nodes(), 1))

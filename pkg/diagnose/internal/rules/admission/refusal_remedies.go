@@ -151,7 +151,7 @@ func (c *podView) afresh() report.Remedy {
 		if !c.Replaced() {
 			summary = fmt.Sprintf("Delete the leftover pod. %s %s no longer needs it.", owner.Kind, owner.Name)
 		}
-		return report.Remedy{Summary: summary, Caution: "Deleting the failed pod also deletes its status and logs.",
+		return report.Remedy{Summary: summary, Cautions: report.Warn(report.CautionDataLoss, "Deleting the failed pod also deletes its status and logs."),
 			Steps: change.Delete(change.Pod(pod.Namespace, pod.Name))}
 	}
 	return c.Remake("Recreate the pod. The kubelet does not retry a rejected pod.")
@@ -240,8 +240,8 @@ func canBeMadeOn(pod *corev1.Pod) bool {
 
 // makeOn makes a refused pod again on a node that would take it.
 func makeOn(pod *corev1.Pod, node string) report.Remedy {
-	steps, caution := facts.CopyOn(pod, node)
-	return report.Remedy{Summary: fmt.Sprintf("Recreate the pod on %s.", node), Steps: steps, Caution: caution}
+	steps, cautions := facts.CopyOn(pod, node)
+	return report.Remedy{Summary: fmt.Sprintf("Recreate the pod on %s.", node), Steps: steps, Cautions: cautions}
 }
 
 // others asks all nodes about a pod that was only supposed, where it was read.
@@ -353,7 +353,7 @@ func (a *admissionReplay) policyRemedies(n *nodeView) []report.Remedy {
 		if n.wouldAdmit(m, a.pod) {
 			out = append(out, report.Remedy{Summary: "Set " + field + "=" + value + ".", Effect: replayedEffect,
 				Steps: change.KubeletConfig(n.Name, change.Field(value, field)), Check: admittedWithSetting(),
-				Caution: "This needs a kubelet restart and affects all pods on the node" + map[bool]string{true: "; best-effort lets pods span NUMA nodes.", false: "."}[value == "best-effort"]})
+				Cautions: report.Warn(report.CautionRestart, "This needs a kubelet restart and affects all pods on the node"+map[bool]string{true: "; best-effort lets pods span NUMA nodes.", false: "."}[value == "best-effort"])})
 		}
 	}
 	// Hints of devices are known for the present scope only.

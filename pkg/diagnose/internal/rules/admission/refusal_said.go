@@ -70,7 +70,7 @@ func (c *podView) saidRefusal(now string) []report.Finding {
 		f.Headline = "a bug in this kubelet version rejects pods without devices"
 		f.Because = append(f.Because, c.APIEvidence("status.nodeInfo.kubeletVersion", c.Node.Object.Status.NodeInfo.KubeletVersion, fault))
 		f.Figures = []report.Figure{{Name: "version", Text: fault}}
-		f.Remedies = []report.Remedy{{Summary: "Upgrade the kubelet. Until then, set topologyManagerPolicy to best-effort.", Caution: "This affects all pods on the node.",
+		f.Remedies = []report.Remedy{{Summary: "Upgrade the kubelet. Until then, set topologyManagerPolicy to best-effort.", Cautions: report.Warn(report.CautionSideEffect, "This affects all pods on the node."),
 			Steps: change.KubeletConfig(c.Node.Name, change.Field("best-effort", "topologyManagerPolicy"))}}
 		f.Reason, f.ShortFix = "KubeletBug", "upgrade the kubelet"
 		return []report.Finding{f}
@@ -81,8 +81,7 @@ func (c *podView) saidRefusal(now string) []report.Finding {
 		f.Figures, then = c.toAlign(), "lower the requests to fit one NUMA node, or set topologyManagerPolicy=best-effort"
 		if m, err := c.managers.ReplayInput(); err == nil {
 			if p := c.host.possibilities(m, managers.KubeletPod(c.Object).Pod); len(p.rejected) > 0 {
-				f.Figures = append(f.Figures, report.Figure{Name: "cause",
-					Text: fmt.Sprintf("probably the unallocated %s, whose NUMA nodes are unknown: the replay rejects the pod with %s", check.Join(p.resources), layoutsText(p.rejected))})
+				f.Figures = append(f.Figures, report.FigureCause.Row(fmt.Sprintf("probably the unallocated %s, whose NUMA nodes are unknown: the replay rejects the pod with %s", check.Join(p.resources), layoutsText(p.rejected))))
 			}
 		}
 	}
@@ -164,7 +163,7 @@ func (c *podView) alignedRemedies(perCore string) []report.Remedy {
 		runnable = runnable && r.Steps.Runnable()
 	}
 	if len(out) > 1 && metav1.GetControllerOf(c.Object) != nil && runnable {
-		out = []report.Remedy{{Summary: fmt.Sprintf("Request whole cores in containers %s, if the node has that many free.", check.Join(names)), Steps: steps, Effect: out[0].Effect, Caution: out[0].Caution}}
+		out = []report.Remedy{{Summary: fmt.Sprintf("Request whole cores in containers %s, if the node has that many free.", check.Join(names)), Steps: steps, Effect: out[0].Effect, Cautions: out[0].Cautions}}
 	}
 	return out
 }

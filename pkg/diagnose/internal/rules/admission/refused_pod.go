@@ -152,7 +152,7 @@ func (c *podView) refusedWhenEmpty() []report.Finding {
 		f.Cap(report.Likely)
 		f.Summary += " This assumes an empty node, because other pods' allocations were not read."
 		f.Because = slices.DeleteFunc(slices.Clone(f.Because), func(e report.Evidence) bool { return strings.HasSuffix(e.Source, "_manager_state") })
-		f.Figures = append([]report.Figure{{Name: "note", Text: "the node rejects the pod even when empty, as shown here"}}, f.Figures[:min(len(f.Figures), mostFigures-1)]...)
+		f.Figures = append([]report.Figure{{Name: "note", Text: "the node rejects the pod even when empty, as shown here"}}, report.Figures(f.Figures).Top(mostFigures-1)...)
 	}
 	return out
 }
@@ -325,7 +325,7 @@ func (c *podView) unexplained(now string) report.Finding {
 		fmt.Sprintf("The kubelet on %s rejected the pod: %s. The cause is not recognized.%s", c.Node.Name, s.Reason, behind(now)))
 	f.Reason, f.Key = rejectionIdentity(s)
 	f.Headline = s.Reason
-	f.Figures = []report.Figure{{Name: "message", Text: check.Clip(cause(c.refusedWords()))}}
+	f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(cause(c.refusedWords())))}
 	f.Remedies = []report.Remedy{{Summary: "Fix the error in the kubelet's message, then recreate the pod. The kubelet's log has details.", Steps: c.ReadKubeletLog()}}
 	if cause, known := c.Recognize(s.Reason+": "+c.refusedWords(), facts.AdmissionErrors); known {
 		f.Summary = fmt.Sprintf("The kubelet on %s rejected the pod: %s (%s).", c.Node.Name, cause.Headline, s.Reason)

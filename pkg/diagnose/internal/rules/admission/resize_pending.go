@@ -120,7 +120,7 @@ func (c *podView) resizeInProgress(cond corev1.PodCondition) report.Finding {
 	f.Headline = "the resize was accepted and is still in progress"
 	if cond.Reason == corev1.PodReasonError {
 		f.Headline = "the resize was accepted, but applying it fails"
-		f.Figures = []report.Figure{{Name: "message", Text: check.Clip(cond.Message)}}
+		f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(cond.Message))}
 	}
 	if k, has, ok := c.memoryLowered(); ok && cond.Type == "resize" && len(f.Remedies) == 0 {
 		f.Cap(report.Likely)

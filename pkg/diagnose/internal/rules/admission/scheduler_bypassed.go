@@ -27,7 +27,7 @@ func (c *podView) howPlaced(f *report.Finding) {
 		}
 		f.Headline = "the kubelet restarted and counted too little free capacity"
 		if fault := c.Fault(facts.CountsEndedAgain); fault != "" && ended > 0 {
-			f.Figures = append([]report.Figure{{Name: "cause", Text: fmt.Sprintf("%s on the node; %s", check.Plural(ended, "terminated pod"), fault)}}, f.Figures...)
+			f.Figures = append([]report.Figure{report.FigureCause.Row(fmt.Sprintf("%s on the node; %s", check.Plural(ended, "terminated pod"), fault))}, f.Figures...)
 		}
 		return
 	}
@@ -40,7 +40,7 @@ func (c *podView) howPlaced(f *report.Finding) {
 		e := facts.EventEvidence(chosen[len(chosen)-1], "")
 		f.Summary += " The node was new, and the scheduler counts static pods only after the kubelet creates their mirror pods."
 		f.Because = append(f.Because, e, report.Evidence{Source: "api:nodes/" + c.Node.Name, Field: "metadata.creationTimestamp", Value: check.UTC(c.Node.Object.CreationTimestamp.Time), Means: "just before the rejection; static pods: " + strings.Join(static, ", ")})
-		f.Figures = append(f.Figures, report.Figure{Name: "cause", Text: fmt.Sprintf("the node was new, and the scheduler did not count its static pods yet (%s)", static[0])})
+		f.Figures = append(f.Figures, report.FigureCause.Row(fmt.Sprintf("the node was new, and the scheduler did not count its static pods yet (%s)", static[0])))
 		f.Remedies = append([]report.Remedy{c.afresh()}, f.Remedies...)
 		return
 	}
@@ -61,11 +61,11 @@ func (c *podView) ownScheduler(f *report.Finding) {
 	}
 	if len(chosen) == 0 {
 		f.Because = append(f.Because, c.PodField("spec.schedulerName", name, "no event shows which scheduler chose the node"))
-		f.Figures = append(f.Figures, report.Figure{Name: "cause", Text: fmt.Sprintf("probably scheduled by %s, which may count requests differently from the kubelet", name)})
+		f.Figures = append(f.Figures, report.FigureCause.Row(fmt.Sprintf("probably scheduled by %s, which may count requests differently from the kubelet", name)))
 		return
 	}
 	f.Because = append(f.Because, facts.EventEvidence(chosen[len(chosen)-1], "a custom scheduler chose the node"))
-	f.Figures = append(f.Figures, report.Figure{Name: "cause", Text: fmt.Sprintf("scheduled by %s, which counted requests differently from the kubelet", name)})
+	f.Figures = append(f.Figures, report.FigureCause.Row(fmt.Sprintf("scheduled by %s, which counted requests differently from the kubelet", name)))
 }
 
 // heldByEnded tells of pods that had just ended, whose share the kubelet had not taken back;
@@ -80,7 +80,7 @@ func (c *podView) heldByEnded(f *report.Finding, why, short string) bool {
 		f.Because = append(f.Because, facts.EventEvidence(chosen[len(chosen)-1], ""))
 	}
 	f.Because = append(f.Because, report.Evidence{Source: "api:pods", Field: "metadata.name", Value: strings.Join(ended[:min(len(ended), 5)], ", "), Means: fmt.Sprintf("%s on the node terminated in the preceding minute", check.Plural(len(ended), "pod"))})
-	f.Figures = append(f.Figures, report.Figure{Name: "cause", Text: fmt.Sprintf("%s had just terminated: %s", check.Plural(len(ended), "pod"), short)})
+	f.Figures = append(f.Figures, report.FigureCause.Row(fmt.Sprintf("%s had just terminated: %s", check.Plural(len(ended), "pod"), short)))
 	c.countsEnded(f)
 	return true
 }
@@ -182,14 +182,14 @@ func (c *podView) letSchedule(f *report.Finding) {
 		because = report.Evidence{Source: "api:" + ref.Kind.Resource + "/" + ref.Namespace + "/" + ref.Name, Field: "spec.template.spec.nodeName", Value: c.NamedNode(), Means: "the workload's pods bypass the scheduler"}
 	}
 	f.Because = append(f.Because, because)
-	f.Figures = append(f.Figures, report.Figure{Name: "cause", Text: "spec.nodeName bypasses the scheduler and its capacity check"})
+	f.Figures = append(f.Figures, report.FigureCause.Row("spec.nodeName bypasses the scheduler and its capacity check"))
 	r := report.Remedy{
-		Summary: "Remove nodeName from the pod spec, so that the scheduler picks a node with free capacity.",
-		Caution: "To restrict the pod to certain nodes, use a nodeSelector instead.",
+		Summary:  "Remove nodeName from the pod spec, so that the scheduler picks a node with free capacity.",
+		Cautions: report.Warn(report.CautionNote, "To restrict the pod to certain nodes, use a nodeSelector instead."),
 	}
 	if c.Object.Labels[runnerLabel] != "" {
 		r = report.Remedy{Summary: "Set ACTIONS_RUNNER_USE_KUBE_SCHEDULER=true in the runner's container, so that the scheduler picks a node with free capacity.",
-			Caution: "The runner and the job can then run on different nodes and need a ReadWriteMany volume."}
+			Cautions: report.Warn(report.CautionPrecondition, "The runner and the job can then run on different nodes and need a ReadWriteMany volume.")}
 	}
 	if ref, known := workload.Of(&c.Object.ObjectMeta); known && ref.Kind.Kind != workload.Job.Kind {
 		r.Steps = change.JSONPatch(objectOf(ref), change.Op{Op: "remove", Path: "/spec/template/spec/nodeName"})

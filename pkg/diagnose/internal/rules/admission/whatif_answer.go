@@ -97,7 +97,7 @@ func whatIfAnswer(r report.Report, nodes []nodeAnswer, was *corev1.Pod) *report.
 				out.Headline = "by the kubelet on " + a.fact.Node + ", but without its devices"
 			}
 			if r := a.fact.Replicas; r != nil && r.Reason != "" {
-				out.Figures = append(out.Figures, report.Figure{Name: "others", Text: check.Clip(r.Reason + ": " + r.Message)})
+				out.Figures = append(out.Figures, report.FigureOthers.Row(check.Clip(r.Reason+": "+r.Message)))
 			}
 			for _, text := range a.drawbacks() {
 				out.Figures = append(out.Figures, report.Figure{Name: "note", Text: text})
@@ -178,7 +178,7 @@ func nodeFigures(nodes []nodeAnswer) []report.Figure {
 	var out []report.Figure
 	for i, a := range sorted {
 		if left := len(sorted) - i; i == mostFigures-1 && left > 1 {
-			return append(out, report.Figure{Name: "others", Text: fmt.Sprintf("%d more nodes: -o wide", left)})
+			return append(out, report.FigureOthers.Row(fmt.Sprintf("%d more nodes: -o wide", left)))
 		}
 		f := report.Figure{Name: "node", Text: "could not be checked"}
 		switch {

@@ -35,7 +35,7 @@ func caLocalStorage(a *Node) []report.Finding {
 				names = append(strings.Split(except, ","), names...)
 			}
 			return podFix{report.Remedy{Summary: fmt.Sprintf("If the local data of pod %s/%s is disposable, list its volumes in safe-to-evict-local-volumes.", h.pod.Namespace, h.pod.Name),
-				Caution: "The pod loses the data in these volumes when it is evicted."}, autoscaler.SafeLocalVolumes, strings.Join(names, ",")}
+				Cautions: report.Warn(report.CautionDataLoss, "The pod loses the data in these volumes when it is evicted.")}, autoscaler.SafeLocalVolumes, strings.Join(names, ",")}
 		})
 	f.Because = append(f.Because, a.Setting(autoscaler.FlagSkipLocalStorage, "true", "whether local storage blocks scale-down"))
 	return []report.Finding{f}

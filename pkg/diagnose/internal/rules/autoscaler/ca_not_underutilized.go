@@ -75,7 +75,7 @@ func useFigure(p autoscaler.Part) report.Figure {
 // what counts, those are taken off by a flag.
 func (a *Node) lessUse(u autoscaler.Utilization) []report.Remedy {
 	threshold := report.Remedy{Summary: fmt.Sprintf("Keep the node, or raise --%s above %s to scale down busier nodes.", u.ThresholdFlag, number(math.Ceil(u.Ratio*100)/100)),
-		Caution: "This applies to every node whose node group does not override the threshold."}
+		Cautions: report.Warn(report.CautionSideEffect, "This applies to every node whose node group does not override the threshold.")}
 	if u.Threshold == 0 && u.Ratio == 0 {
 		threshold.Summary = fmt.Sprintf("Raise --%s above 0, for example to 0.01. Only nodes below the threshold are scaled down.", u.ThresholdFlag)
 	}
@@ -97,7 +97,7 @@ func (a *Node) lessUse(u autoscaler.Utilization) []report.Remedy {
 		}
 	}
 	return []report.Remedy{{Summary: fmt.Sprintf("Set %s=true in Cluster Autoscaler to ignore per-node pods. Utilization then drops to %s.", check.Join(flags), share(less.Ratio)),
-		Caution: threshold.Caution}, threshold}
+		Cautions: threshold.Cautions}, threshold}
 }
 
 func partArithmetic(p autoscaler.Part) string {

@@ -52,13 +52,12 @@ func caPodWithoutController(a *Node) []report.Finding {
 		func(h heldPod) podFix {
 			if h.blockers[0].Reason == autoscaler.ControllerNotFound {
 				return podFix{Remedy: report.Remedy{Summary: fmt.Sprintf("Delete pod %s if it is no longer needed: no annotation overrides a missing controller.", scaledown.PodName(h.pod)),
-					Steps: change.Delete(change.Pod(h.pod.Namespace, h.pod.Name)), Caution: "Nothing recreates the pod."}}
+					Steps: change.Delete(change.Pod(h.pod.Namespace, h.pod.Name)), Cautions: report.Warn(report.CautionDataLoss, "Nothing recreates the pod.")}}
 			}
-			caution := "The pod is evicted with the node"
 			if len(h.pod.OwnerReferences) == 0 {
-				caution += " and will not be recreated"
+				return allowEviction(h, report.CautionDataLoss, "The pod is evicted with the node and will not be recreated.")
 			}
-			return allowEviction(h, caution+".")
+			return allowEviction(h, report.CautionRestart, "The pod is evicted with the node.")
 		})}
 }
 

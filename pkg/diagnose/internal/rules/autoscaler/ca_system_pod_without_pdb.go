@@ -58,9 +58,9 @@ func caSystemPodWithoutPDB(a *Node) []report.Finding {
 		func(h heldPod) podFix {
 			if key, value, ok := scaledown.Telling(h.pod.Labels); ok {
 				return podFix{Remedy: report.Remedy{Summary: fmt.Sprintf("Create a PodDisruptionBudget for pod %s/%s.", h.pod.Namespace, h.pod.Name),
-					Steps: createPDB(h.pod, key, value), Caution: "The PodDisruptionBudget selects every kube-system pod labeled " + key + "=" + value + "."}}
+					Steps: createPDB(h.pod, key, value), Cautions: report.Warn(report.CautionSideEffect, "The PodDisruptionBudget selects every kube-system pod labeled "+key+"="+value+".")}}
 			}
-			return allowEviction(h, "A single replica is unavailable until its replacement is ready.")
+			return allowEviction(h, report.CautionAvailability, "A single replica is unavailable until its replacement is ready.")
 		})
 	if over == len(pods) {
 		f.Severity = report.Info

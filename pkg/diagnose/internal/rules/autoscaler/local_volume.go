@@ -40,7 +40,7 @@ func (a *Node) localVolume(answer *placement.Answer) []report.Finding {
 			f.Remedies = []report.Remedy{{Summary: "If the data is disposable, delete the PersistentVolumeClaim and the pod. The next pod gets a new volume on another node.",
 				Steps: change.Delete(change.Object{APIVersion: "v1", Kind: "PersistentVolumeClaim", Namespace: pod.Pod.Namespace, Name: claim}).Flags("--wait=false").
 					Then(change.Delete(change.Pod(pod.Pod.Namespace, pod.Pod.Name))),
-				Caution: "The volume's data is lost. Make sure first that it is replicated or backed up."}}
+				Cautions: report.Warn(report.CautionDataLoss, "The volume's data is lost. Make sure first that it is replicated or backed up.")}}
 			return []report.Finding{f}
 		}
 	}

@@ -50,7 +50,7 @@ func autoscalerNoPlace(a *Node) []report.Finding {
 	scaledown.NameNoFit(&f, first)
 	if first.Reasons[0].Check == placement.HostPorts {
 		f.Remedies = []report.Remedy{a.InTemplate(first.Pod, nil, report.Remedy{Summary: fmt.Sprintf("Run fewer replicas of %s, or remove the hostPort, which allows only one pod per node.", scaledown.WorkloadName(first.Pod)),
-			Caution: "If an operator manages the workload, make the change there."})}
+			Cautions: report.Warn(report.CautionReverted, "If an operator manages the workload, make the change there.")})}
 	}
 	return []report.Finding{f}
 }

@@ -36,23 +36,21 @@ func (a *Node) podsFinding(code report.Code, confidence report.Confidence, headl
 func (a *Node) fixAll(pods []heldPod, fixOne func(heldPod) podFix) report.Remedy {
 	var all report.Remedy
 	var annotations []scaledown.PodAnnotation
-	var cautions []string
 	for _, h := range pods {
 		one := fixOne(h)
 		if one.Steps.Effect() != change.Deletes && a.blocksTwice(h.pod) {
-			one = allowEviction(h, "The pod is evicted with the node.") // that overrules the other rules too
+			one = allowEviction(h, report.CautionRestart, "The pod is evicted with the node.") // that overrules the other rules too
 		}
 		if one.key != "" {
 			annotations = append(annotations, scaledown.PodAnnotation{Pod: h.pod, Key: one.key, Value: one.value})
 		} else if !slices.ContainsFunc(all.Steps, func(s change.Step) bool { return one.Steps.Equal(change.Steps{s}) }) {
 			all.Steps = all.Steps.Then(one.Steps)
 		}
-		all.Summary, cautions = one.Summary, append(cautions, one.Caution)
+		all.Summary, all.Cautions = one.Summary, all.Cautions.And(one.Cautions)
 	}
 	if len(pods) > 1 {
 		all.Summary = fmt.Sprintf("If the %d pods are safe to evict, let Cluster Autoscaler evict them.", len(pods))
 	}
-	all.Caution = scaledown.Sentences(cautions...)
 	return a.Annotate(annotations, all)
 }
 
@@ -63,6 +61,6 @@ func (a *Node) blocksTwice(pod *corev1.Pod) bool {
 }
 
 // allowEviction lets the autoscaler take a pod with its node whatever it is.
-func allowEviction(h heldPod, caution string) podFix {
-	return podFix{report.Remedy{Summary: fmt.Sprintf("If pod %s/%s is safe to evict, annotate it safe-to-evict=true.", h.pod.Namespace, h.pod.Name), Caution: caution}, autoscaler.SafeToEvict, "true"}
+func allowEviction(h heldPod, kind report.CautionKind, caution string) podFix {
+	return podFix{report.Remedy{Summary: fmt.Sprintf("If pod %s/%s is safe to evict, annotate it safe-to-evict=true.", h.pod.Namespace, h.pod.Name), Cautions: report.Warn(kind, caution)}, autoscaler.SafeToEvict, "true"}
 }

@@ -35,8 +35,8 @@ func (a *Node) hangs() []report.Finding {
 		f.Headline = "Cluster Autoscaler removed the instance, but the Node object remains"
 		f.Reason, f.ShortFix = "MachineGone", "delete the Node object"
 		f.Remedies = []report.Remedy{{Summary: "Confirm that the instance is terminated, then delete the Node. If this happens to every node, no cloud controller manager is running.",
-			Steps:   change.Delete(change.Node(a.State.Name())),
-			Caution: "If the instance is still running, its pods are deleted from the API but keep running there."}}
+			Steps:    change.Delete(change.Node(a.State.Name())),
+			Cautions: report.Warn(report.CautionDataLoss, "If the instance is still running, its pods are deleted from the API but keep running there.")}}
 		return []report.Finding{f}
 	}
 	if f, ok := a.refilled(taint, since); ok {
@@ -88,7 +88,7 @@ func (a *Node) refilled(taint corev1.Taint, since time.Time) (report.Finding, bo
 			scaledown.PodField(pod, fmt.Sprintf("spec.tolerations[%d]", i), "operator: Exists", "tolerates "+taint.Key), a.Field("spec.taints", check.Cut(taint.ToString(), 200), "set when scale-down began"))
 		f.Reason, f.Key, f.ShortFix = "PodsReturn", workload, "narrow the toleration"
 		f.Headline = check.Headline("evicted pods of " + workload + " return to the node")
-		f.Figures = []report.Figure{{Name: "cause", Text: fmt.Sprintf("Pod %s tolerates the taint %s. Scale-down began %s ago.", name, taint.Key, scaledown.Span(a.At.Sub(since)))}}
+		f.Figures = []report.Figure{report.FigureCause.Row(fmt.Sprintf("Pod %s tolerates the taint %s. Scale-down began %s ago.", name, taint.Key, scaledown.Span(a.At.Sub(since))))}
 		f.Remedies = []report.Remedy{a.InTemplate(pod, nil, report.Remedy{Summary: fmt.Sprintf("Replace that toleration in %s with tolerations for the specific taints that it needs.", workload)})}
 		return f, true
 	}

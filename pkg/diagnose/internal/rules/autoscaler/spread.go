@@ -32,7 +32,7 @@ func autoscalerSpread(a *Node) []report.Finding {
 		if emptied == autoscaler.Stays {
 			counts = "emptied, as one with 0 pods"
 			remedy = report.Remedy{Summary: "Upgrade Cluster Autoscaler to 1.32.3 or later, and set nodeTaintsPolicy: Honor in the topology spread constraint of " + scaledown.WorkloadName(pod.Pod) + " for later versions.",
-				Effect: "the drained node no longer counts as a topology domain", Caution: "A managed Cluster Autoscaler is upgraded with the cluster."}
+				Effect: "the drained node no longer counts as a topology domain", Cautions: report.Warn(report.CautionNote, "A managed Cluster Autoscaler is upgraded with the cluster.")}
 		}
 		f := report.NewFinding(report.TopologySpreadFloor, report.Likely, a.Subject(),
 			fmt.Sprintf("Pod %s on node %s fits nowhere else in Cluster Autoscaler's simulation: its hostname topology spread counts the node itself, %s, so a second pod on another node exceeds maxSkew.", scaledown.PodName(pod.Pod), a.State.Name(), counts),

@@ -66,7 +66,7 @@ func (a *Node) overdue(length time.Duration, setting report.Evidence) (report.Fi
 		a.Field("spec.taints", check.Cut(taint.ToString(), 200), "when Cluster Autoscaler found it unneeded: "+check.UTC(since)), setting, a.Tie)
 	f.Reason, f.State, f.Role, f.ShortFix = "RemovalOverdue", "stays", report.RoleCause, "read the autoscaler's log"
 	f.Headline = fmt.Sprintf("unneeded for %s, but scale-down was due after %s", scaledown.Span(age.Truncate(time.Minute)), scaledown.Span(length))
-	f.Figures = []report.Figure{{Name: "cause", Text: "No blocker shows in the cluster; Cluster Autoscaler does not act."}}
+	f.Figures = []report.Figure{report.FigureCause.Row("No blocker shows in the cluster; Cluster Autoscaler does not act.")}
 	f.Remedies = []report.Remedy{{Summary: "Search the Cluster Autoscaler log for the node. Check that its version matches the cluster's, and whether the node group overrides the unneeded time.", Steps: a.Logs()}}
 	return f, true
 }

@@ -155,7 +155,7 @@ func (d demand) cause() (key, text string) {
 func (c *Pod) explain(f *report.Finding, d demand) {
 	key, text := d.cause()
 	at := min(1, len(f.Figures))
-	f.Key, f.Figures = key, append(f.Figures[:at:at], append([]report.Figure{{Name: "cause", Text: text}}, f.Figures[at:]...)...)
+	f.Key, f.Figures = key, append(f.Figures[:at:at], append([]report.Figure{report.FigureCause.Row(text)}, f.Figures[at:]...)...)
 	if key == "TooManyThreads" {
 		f.ShortFix = "run fewer threads"
 	}

@@ -82,7 +82,7 @@ func (c *Pod) removeRemedy(d demand) (report.Remedy, bool) {
 	}
 	r := report.Remedy{Summary: "Or remove limits.cpu and keep the request, unless a LimitRange or ResourceQuota requires a limit.", Effect: effect}
 	if alloc.QOSClass(c.Object, c.Rules) == corev1.PodQOSGuaranteed {
-		r.Caution = "The pod becomes Burstable and cannot have exclusive CPUs."
+		r.Warn(report.CautionSideEffect, "The pod becomes Burstable and cannot have exclusive CPUs.")
 	}
 	return r, false
 }

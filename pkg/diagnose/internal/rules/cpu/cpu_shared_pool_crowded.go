@@ -152,9 +152,9 @@ func poolRemedies(p PoolState) []report.Remedy {
 		ask = fmt.Sprintf("Check whether %s needs its %s. If that pod is made Burstable, they return to the shared pool.", big[0].name(), check.Plural(int64(big[0].set.Size()), "CPU"))
 	}
 	return []report.Remedy{{
-		Summary: ask,
-		Effect:  "An exclusive CPU is out of the shared pool while its container exists, even when idle.",
-		Caution: "That container then shares CPUs.",
+		Summary:  ask,
+		Effect:   "An exclusive CPU is out of the shared pool while its container exists, even when idle.",
+		Cautions: report.Warn(report.CautionSideEffect, "That container then shares CPUs."),
 	}, {
 		Summary: "Or move pods of the shared pool to another node, or allocate fewer exclusive CPUs on this one.",
 		Effect:  "The pool then has the CPUs that its users request.",

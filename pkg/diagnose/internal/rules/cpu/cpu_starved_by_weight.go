@@ -169,7 +169,7 @@ func (c *Pod) starvedFinding(w Contention, confidence report.Confidence) report.
 	f := report.NewFinding(report.CPUStarvedByWeight, confidence, c.Subject(w.Name), summary+".")
 	f.Headline, f.Figures = fmt.Sprintf("waits for a CPU %.0f%% of the time behind other containers", w.waited*100), w.waitFigures()
 	if names := w.mostUsed(); names != "" {
-		f.Figures = slices.Insert(f.Figures, 1, report.Figure{Name: "cause", Text: fmt.Sprintf("It requests %s. The CPUs are busy with %s.", requestText(w.Resources.Requests.Cpu()), names)})
+		f.Figures = slices.Insert(f.Figures, 1, report.FigureCause.Row(fmt.Sprintf("It requests %s. The CPUs are busy with %s.", requestText(w.Resources.Requests.Cpu()), names)))
 	}
 	f.Because = append(f.Because, w.pressure...)
 	f.Because = append(f.Because, w.times...)
@@ -364,7 +364,7 @@ func (c *Pod) moreWeight(w Contention) report.Remedy {
 		r = c.Change(w.Name, fmt.Sprintf("Raise requests.cpu to %s. Busy CPUs are shared in proportion to requests.", &want), corev1.ResourceList{corev1.ResourceCPU: want}, nil)
 	}
 	r.Effect = "The scheduler does not overcommit requests, so a request is available under contention."
-	r.Caution = strings.TrimSpace(r.Caution + " Other pods get less CPU time while the node is busy.")
+	r.Warn(report.CautionSideEffect, "Other pods get less CPU time while the node is busy.")
 	return r
 }
 

@@ -51,9 +51,9 @@ func kernelQuotaBug(c *Pod) []report.Finding {
 		f.Arithmetic = fmt.Sprintf("%d / %d = %s; %d µs used / (%d × %d µs) = %s of the quota", t.Throttled, t.Periods, check.Percent(t.Ratio), t.UsageUsec, t.Periods, l.Max.Quota, check.Percent(t.UsedOfQuota))
 		field, _ := c.LimitField(k.Name, corev1.ResourceCPU)
 		f.Remedies = []report.Remedy{newerKernel, {
-			Summary: "Until then, raise " + field + ", or remove it and keep the request.",
-			Effect:  "More quota per period leaves more slices; without a quota nothing expires.",
-			Caution: "A limit unequal to the request makes a Guaranteed pod Burstable.",
+			Summary:  "Until then, raise " + field + ", or remove it and keep the request.",
+			Effect:   "More quota per period leaves more slices; without a quota nothing expires.",
+			Cautions: report.Warn(report.CautionSideEffect, "A limit unequal to the request makes a Guaranteed pod Burstable."),
 		}}
 		out = append(out, f)
 	}

@@ -151,7 +151,7 @@ func (n *Node) shortOfCPU(t nodeTime, subject report.Subject, waits facts.Answer
 	}
 	figures := []report.Figure{bar("usage", t.used, fmt.Sprintf("%.2f of %.3g CPUs", t.used, t.cpus))}
 	if shown := t.shown(); shown != "" {
-		figures = append(figures, report.Figure{Name: "cause", Text: "top users: " + shown})
+		figures = append(figures, report.FigureCause.Row("top users: "+shown))
 	}
 	var most taker
 	if len(t.takers) > 0 {

@@ -83,11 +83,11 @@ func (n *Node) underReserved(f *report.Finding, pods, system uint64) {
 	f.Headline = fmt.Sprintf("busy pods leave system services %.1f of %.3g reserved CPUs", kept, float64(reserved)/1000)
 	f.Figures = []report.Figure{
 		{Name: "weights", Text: fmt.Sprintf("%d for all pods, %d for system.slice", pods, system)},
-		{Name: "cause", Text: "the reservation is only a CPU weight, not a quota on the pods"},
+		report.FigureCause.Row("the reservation is only a CPU weight, not a quota on the pods"),
 	}
 	f.Remedies = []report.Remedy{{
-		Summary: fmt.Sprintf("Set the CPU weight of system.slice to %d, which enforces the reservation.", needs),
-		Steps:   n.Shell(change.Modifies, fmt.Sprintf("systemctl set-property system.slice CPUWeight=%d", needs)),
-		Caution: "Kernel threads are outside the slice and keep their small weight; reserve whole CPUs (reservedSystemCPUs with the static policy) if they starve.",
+		Summary:  fmt.Sprintf("Set the CPU weight of system.slice to %d, which enforces the reservation.", needs),
+		Steps:    n.Shell(change.Modifies, fmt.Sprintf("systemctl set-property system.slice CPUWeight=%d", needs)),
+		Cautions: report.Warn(report.CautionNote, "Kernel threads are outside the slice and keep their small weight; reserve whole CPUs (reservedSystemCPUs with the static policy) if they starve."),
 	}}
 }

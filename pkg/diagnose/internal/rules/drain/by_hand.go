@@ -2,7 +2,6 @@ package drain
 
 import (
 	"fmt"
-	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
@@ -152,24 +151,21 @@ func (n *Node) oneByOne(p drain.Plan) []string {
 }
 
 // Losses says what each flag of the command gives up.
-func Losses(p drain.Plan) string {
-	var out []string
+func Losses(p drain.Plan) report.Cautions {
+	var out report.Cautions
 	for _, flag := range p.Flags {
 		switch flag {
 		case drain.IgnoreDaemonSets:
-			out = append(out, fmt.Sprintf("%s loses nothing: DaemonSets keep %s on the node until it is removed", flag, check.Plural(len(p.KeptDaemonSet), "pod")))
+			out = out.Warn(report.CautionNote, fmt.Sprintf("%s loses nothing: DaemonSets keep %s on the node until it is removed.", flag, check.Plural(len(p.KeptDaemonSet), "pod")))
 		case p.EmptyDirFlag:
 			var texts []string
 			for _, pod := range p.Emptied {
 				texts = append(texts, pod.Namespace+"/"+pod.Name+" ("+scaledown.Some(cutAll(drain.EmptyDirs(pod)))+")")
 			}
-			out = append(out, fmt.Sprintf("%s deletes the emptyDir data of %s: %s", flag, check.Plural(len(p.Emptied), "pod"), scaledown.Some(texts)))
+			out = out.Warn(report.CautionDataLoss, fmt.Sprintf("%s deletes the emptyDir data of %s: %s.", flag, check.Plural(len(p.Emptied), "pod"), scaledown.Some(texts)))
 		case drain.Force:
-			out = append(out, fmt.Sprintf("%s permanently deletes %s without a controller: %s", flag, check.Plural(len(p.Lost), "pod"), scaledown.Some(namesOf(p.Lost))))
+			out = out.Warn(report.CautionDataLoss, fmt.Sprintf("%s permanently deletes %s without a controller: %s.", flag, check.Plural(len(p.Lost), "pod"), scaledown.Some(namesOf(p.Lost))))
 		}
 	}
-	if len(out) == 0 {
-		return ""
-	}
-	return strings.Join(out, ". ") + "."
+	return out
 }

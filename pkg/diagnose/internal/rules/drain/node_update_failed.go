@@ -39,7 +39,7 @@ func (n *Node) ConfigFailed() []report.Finding {
 		n.Field("metadata.annotations["+configState+"]", o.Annotations[configState], "the update has failed for now"),
 		n.Field("metadata.annotations["+configReason+"]", check.Clip(reason), "the operator's error message"))
 	f.Headline = "OpenShift's Machine Config Operator cannot update the node"
-	f.Figures = []report.Figure{{Name: "message", Text: check.Clip(reason)}}
+	f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(reason))}
 	see := report.Remedy{Summary: "Fix the error in the message. The operator retries automatically.", Steps: change.Inspect("", "get", "machineconfigpools")}
 	if t, known := configErrors.Match(reason); known {
 		t.Describe(&f)
@@ -72,7 +72,7 @@ func (n *Node) DrainFails() []report.Finding {
 	if pod := m.Values["pod"]; pod != "" {
 		f.Headline = "a PodDisruptionBudget blocks eviction of pod " + pod
 	}
-	f.Figures = []report.Figure{{Name: "message", Text: check.Clip(event.Message)}}
+	f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(event.Message))}
 	f.Remedies = []report.Remedy{{Summary: "Find the PodDisruptionBudget that allows 0 disruptions. The usual causes are an unhealthy pod or a single replica.", Steps: change.Inspect("", "get", "poddisruptionbudgets", "-A")}}
 	return []report.Finding{f}
 }
@@ -98,14 +98,14 @@ func (n *Node) talosDrain() []report.Finding {
 	f := report.NewFinding(report.DrainStuck, report.Likely, n.Subject(), fmt.Sprintf("Talos cannot drain %s: %s.", n.Title(), check.Clip(line)),
 		report.Evidence{Source: "node:kernel.log", Field: "last line of the drain", Value: check.Clip(line), Means: "Talos drains the node before an upgrade or a reboot"})
 	f.Headline = "Talos cannot evict pod " + check.Cut(pod, 100)
-	f.Figures = []report.Figure{{Name: "message", Text: check.Clip(why)}}
+	f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(why))}
 	f.Remedies = []report.Remedy{{Summary: "Find the PodDisruptionBudget that allows 0 disruptions. The usual causes are an unhealthy pod or a single replica.", Steps: change.Inspect("", "get", "poddisruptionbudgets", "-A")}}
 	f.Reason = "DrainFailed"
 	if drainErrors.Is(why, "EvictedPodMoved") {
 		f.Reason, f.ShortFix = "EvictedPodMoved", "reboot the node"
 		f.Headline = "Talos waits for pod " + check.Cut(pod, 100) + ", which has already moved to another node"
 		f.Remedies = []report.Remedy{{Summary: "Reboot the node, then upgrade it without another drain. Update Talos, which should not wait for a pod that has moved.", Steps: change.Run(change.Modifies, "talosctl", "-n", o.Name, "reboot"),
-			Caution: "The pods that are still on the node restart."}}
+			Cautions: report.Warn(report.CautionRestart, "The pods that are still on the node restart.")}}
 	}
 	return []report.Finding{f}
 }

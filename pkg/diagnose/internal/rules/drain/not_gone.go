@@ -43,9 +43,9 @@ func (n *Node) NotGone(idle bool) []report.Finding {
 	f.Headline = "deleted " + late + " ago, but finalizer " + finalizer + " remains"
 	f.Reason, f.Key, f.ShortFix = "Finalizer", finalizer, "check the finalizer"
 	off := report.Remedy{Steps: change.RemoveFinalizers(change.Node(o.Name)),
-		Caution: "Removing the finalizer skips its cleanup. Confirm that the instance is terminated at the cloud provider."}
+		Cautions: report.Warn(report.CautionPrecondition, "Removing the finalizer skips its cleanup. Confirm that the instance is terminated at the cloud provider.")}
 	if others := slices.Delete(slices.Clone(o.Finalizers), i, i+1); len(others) > 0 {
-		off.Caution = "The command also removes " + check.Clip(scaledown.Some(others)) + ". " + off.Caution
+		off.Warn(report.CautionSideEffect, "The command also removes "+check.Clip(scaledown.Some(others))+".")
 	}
 	switch {
 	case owner == "":
@@ -96,8 +96,8 @@ func (n *Node) PodsNotGone() []report.Finding {
 		f.Reason, f.ShortFix = "NodeUnreachable", "taint it out-of-service"
 		const withTaint = 26 // the first minor version that acts on the taint without a gate
 		r := report.Remedy{Summary: "If the machine is permanently off, taint the node out-of-service. Kubernetes then deletes the pods and detaches their volumes.",
-			Steps:   change.Taint(n.State.Node, corev1.Taint{Key: corev1.TaintNodeOutOfService, Value: "nodeshutdown", Effect: corev1.TaintEffectNoExecute}),
-			Caution: "Do not do this while the machine is running: its containers would run alongside their replacements."}
+			Steps:    change.Taint(n.State.Node, corev1.Taint{Key: corev1.TaintNodeOutOfService, Value: "nodeshutdown", Effect: corev1.TaintEffectNoExecute}),
+			Cautions: report.Warn(report.CautionDataLoss, "Do not do this while the machine is running: its containers would run alongside their replacements.")}
 		if minor := scaledown.ServerMinor(n.Cluster); minor > 0 && minor < withTaint {
 			r.Summary = "If the machine is permanently off, force-delete these pods."
 			r.Steps = nil

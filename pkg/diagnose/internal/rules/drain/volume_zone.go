@@ -54,7 +54,7 @@ func (n *Node) keptInZone(answer *placement.Answer, pod placement.Pod, r placeme
 	f.Arithmetic = others
 	f.Key = r.Volume
 	f.Remedies = []report.Remedy{{Summary: fmt.Sprintf("Free capacity on a node in %s, or add a node there.", scaledown.Some(r.Zones)),
-		Caution: "Moving to another zone needs a new volume and a copy of the data."}}
+		Cautions: report.Warn(report.CautionPrecondition, "Moving to another zone needs a new volume and a copy of the data.")}}
 	for _, other := range pod.Reasons {
 		if other.Check == placement.Resources && other.Enough {
 			f.Remedies[0].Effect = fmt.Sprintf("node %s fits the pod once it has %s of %s free; now it has %s", other.Example.Name(), scaledown.Thousandths(other.Resource, other.Need), other.Resource, scaledown.Thousandths(other.Resource, other.Free))

@@ -302,9 +302,9 @@ func evictionRemedies(n *facts.Node, t nodepressure.Eviction) []report.Remedy {
 		}}
 	case t.Resource == "memory":
 		out := []report.Remedy{{
-			Summary: "Set requests.memory close to actual usage, and set limits on workloads that can grow. Look for pods on the node that are far above their requests.",
-			Effect:  "Pods below their request are evicted only after all pods above theirs.",
-			Caution: "The evicted pod may not be the one that filled the node: the kubelet ranks by priority and usage above the request, not by size.",
+			Summary:  "Set requests.memory close to actual usage, and set limits on workloads that can grow. Look for pods on the node that are far above their requests.",
+			Effect:   "Pods below their request are evicted only after all pods above theirs.",
+			Cautions: report.Warn(report.CautionSideEffect, "The evicted pod may not be the one that filled the node: the kubelet ranks by priority and usage above the request, not by size."),
 		}}
 		if lower, ok := reservationRemedy(n); ok && nodepressure.FiredBy(n, t).Signal() == nodepressure.SignalAllocatable {
 			out = append(out, lower)

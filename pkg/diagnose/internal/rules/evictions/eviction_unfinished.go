@@ -73,7 +73,7 @@ func unfinished(c *facts.Pod) (report.Finding, bool) {
 	if t.Kind == eviction.EmptyDirLimit {
 		cause = fmt.Sprintf("volume %s exceeded its sizeLimit of %s", t.Volume, asLimit(t.Limit))
 	}
-	f.Figures = append([]report.Figure{{Name: "cause", Text: cause}}, f.Figures...)
+	f.Figures = append([]report.Figure{report.FigureCause.Row(cause)}, f.Figures...)
 	if underWay {
 		f.Headline = "the kubelet is evicting the pod, which has not terminated yet"
 	}
@@ -115,7 +115,7 @@ func unfinishedRemedies(c *facts.Pod, t nodepressure.Eviction) []report.Remedy {
 		Effect:  "A node in constant reclaim is too slow to kill pods. Prevent this with pod memory limits and an evictionHard memory.available well above zero.",
 	}
 	if limit, ok := limitOfAll(c); ok {
-		remedy.Caution = fmt.Sprintf("The pod's memory limit is %s, so evicting it frees no more than that.", check.Bytes(limit))
+		remedy.Warn(report.CautionSideEffect, fmt.Sprintf("The pod's memory limit is %s, so evicting it frees no more than that.", check.Bytes(limit)))
 	}
 	if names := unlimitedOnNode(c.Node); len(names) > 0 {
 		remedy.Summary += " Pods without a memory limit: " + check.Join(names) + "."

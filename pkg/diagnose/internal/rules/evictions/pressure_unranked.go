@@ -85,7 +85,7 @@ func pressureUnranked(n *facts.Node) []report.Finding {
 			f.Figures, f.Because = []report.Figure{{Name: "free", Text: p.Amount(p.Available) + " of " + p.Amount(p.Capacity)}}, append(f.Because, p.Evidence...)
 			if nodepressure.ConditionOf(signal) == corev1.NodeDiskPressure && float64(p.Available) > nodepressure.DefaultShares["imagefs.available"]*float64(p.Capacity) {
 				f.State, f.Headline = "disk pressure", "the node rejects new pods, although free space is above the default thresholds"
-				f.Figures = append(f.Figures, report.Figure{Name: "cause", Text: "possibly inodes, another disk, a custom threshold, or pressure that cleared in the last 5m"})
+				f.Figures = append(f.Figures, report.FigureCause.Row("possibly inodes, another disk, a custom threshold, or pressure that cleared in the last 5m"))
 				f.Remedies = []report.Remedy{{Summary: "Check free space and inodes on both nodefs and imagefs, and clean up the one that is low.",
 					Steps: diskSpace(n)}}
 			}
@@ -143,7 +143,7 @@ func imagesStay(n *facts.Node) []report.Finding {
 		"Image garbage collection fails repeatedly on this node. Unused images accumulate until the disk is full.", facts.EventEvidence(last, "the kubelet's error"))
 	f.Reason, f.ShortFix = "ImageGCFailed", "restart the runtime"
 	f.State, f.Headline = "images stay", "the kubelet cannot delete unused images (ImageGCFailed)"
-	f.Figures = []report.Figure{{Name: "message", Text: check.Clip(last.Message)}}
+	f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(last.Message))}
 	f.Remedies = []report.Remedy{facts.RestartsRuntimeAndKubelet(n)}
 	f.Remedies[0].Summary = "Restart the container runtime, then the kubelet. The kubelet gets image and disk stats from the runtime."
 	return []report.Finding{f}

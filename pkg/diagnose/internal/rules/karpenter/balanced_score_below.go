@@ -38,5 +38,5 @@ func balancedScoreBelow(n *nodeCase) []report.Finding {
 
 func (p *Pool) ignoreDisruptionCost() report.Remedy {
 	return report.Remedy{Summary: "Set consolidationPolicy: WhenEmptyOrUnderutilized, which ignores disruption cost.",
-		Steps: p.set(karpenter.WhenEmptyOrUnderutilized, "disruption", "consolidationPolicy"), Caution: "Karpenter then moves pods for any saving, however small."}
+		Steps: p.set(karpenter.WhenEmptyOrUnderutilized, "disruption", "consolidationPolicy"), Cautions: report.Warn(report.CautionRestart, "Karpenter then moves pods for any saving, however small.")}
 }

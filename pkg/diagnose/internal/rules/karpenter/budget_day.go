@@ -124,7 +124,7 @@ func (p *Pool) whyZero(group []ReasonState) report.Figure {
 			text += ", so even empty node " + name + " is not removed"
 		}
 	}
-	return report.Figure{Name: "cause", Text: text}
+	return report.FigureCause.Row(text)
 }
 
 // zeroHeadline says which reasons the budgets block, and until when.

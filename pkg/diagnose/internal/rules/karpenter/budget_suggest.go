@@ -114,5 +114,5 @@ func (p *Pool) zeroRemedies(states []ReasonState) []report.Remedy {
 	})
 	steps, after := p.patchBudgets(ops...)
 	return append([]report.Remedy{wait, {Summary: "Allow 10% for Underutilized during the window.", Steps: steps, Effect: p.evaluated(after, p.At),
-		Caution: "Pods are then evicted during the hours that the window protects."}}, exempt...)
+		Cautions: report.Warn(report.CautionRestart, "Pods are then evicted during the hours that the window protects.")}}, exempt...)
 }

@@ -57,7 +57,7 @@ func consolidateAfterRunning(n *nodeCase) []report.Finding {
 	f.Arithmetic = fmt.Sprintf("%s + %s = %s; %s - %s = %s of %s passed", check.UTC(timer.Start), after.Text, check.UTC(timer.Ends), check.UTC(n.At), check.UTC(timer.Start), scaledown.Span(n.At.Sub(timer.Start)), after.Text)
 	if e, ok := n.resetByDebugPod(); ok {
 		f.Reason, f.Because = "DebugPod", append(f.Because, n.EventEvidence(e, "a debug pod of this plugin was on the node at lastPodEventTime"))
-		f.Figures = []report.Figure{{Name: "cause", Text: "The debug pod of an earlier kubectl noderes run restarted the timer."}}
+		f.Figures = []report.Figure{report.FigureCause.Row("The debug pod of an earlier kubectl noderes run restarted the timer.")}
 		f.Remedies = []report.Remedy{{Summary: "Wait, and use --access=api for this node, which starts no pod.", Steps: change.ExplainNode(n.State.Name()).Flags("--access=api")}}
 	} else {
 		n.explainGaps(&f, after.Duration)
@@ -140,10 +140,10 @@ func (n *nodeCase) explainGaps(f *report.Finding, after time.Duration) {
 	}
 	shorter := (longest - time.Second).Round(time.Second)
 	f.Remedies = []report.Remedy{{
-		Summary: fmt.Sprintf("Set consolidateAfter below the longest interval between pod events (%s), or move short-lived pods to another NodePool.", scaledown.Span(longest)),
-		Steps:   n.pool.set(fmt.Sprintf("%ds", int64(shorter.Seconds())), "disruption", "consolidateAfter"),
-		Effect:  fmt.Sprintf("with %s the timer would have elapsed once between the known pod events", scaledown.Span(shorter)),
-		Caution: "This applies to every node in the NodePool, and may make others consolidation candidates.",
+		Summary:  fmt.Sprintf("Set consolidateAfter below the longest interval between pod events (%s), or move short-lived pods to another NodePool.", scaledown.Span(longest)),
+		Steps:    n.pool.set(fmt.Sprintf("%ds", int64(shorter.Seconds())), "disruption", "consolidateAfter"),
+		Effect:   fmt.Sprintf("with %s the timer would have elapsed once between the known pod events", scaledown.Span(shorter)),
+		Cautions: report.Warn(report.CautionSideEffect, "This applies to every node in the NodePool, and may make others consolidation candidates."),
 	}}
 }
 
@@ -162,7 +162,7 @@ func (n *nodeCase) busyPool(f *report.Finding) {
 	nodes := check.Plural(len(n.pool.Members), "node")
 	f.Figures = append(f.Figures, report.Figure{Name: "note", Text: fmt.Sprintf("Pod churn has reset the timer on all %s of the NodePool.", nodes)})
 	f.Remedies = []report.Remedy{{Summary: fmt.Sprintf("If this continues, shorten consolidateAfter in NodePool %s, or move short-lived pods to another NodePool.", n.pool.Object.Name),
-		Caution: "This applies to every node in the NodePool."}}
+		Cautions: report.Warn(report.CautionSideEffect, "This applies to every node in the NodePool.")}}
 }
 
 // lateCondition notes that a clock has run out and Karpenter has not said so:

@@ -25,10 +25,10 @@ func consolidationNever(p *Pool) []report.Finding {
 		p.Field("spec.disruption.consolidateAfter", value, "no node of the NodePool becomes Consolidatable"))
 	f.Because = append(f.Because, p.quotes(unconsolidatable, karpenter.ConsolidationDisabled(p.Object.Name))...)
 	f.Remedies = []report.Remedy{{
-		Summary: "Set consolidateAfter to a duration, such as 5m.",
-		Steps:   p.set("5m", "disruption", "consolidateAfter"),
-		Effect:  "each node's timer then starts at its last pod event; drift, expiration and repair are not affected",
-		Caution: "Every node without a pod event for that long becomes a candidate immediately, subject to disruption budgets and other blockers.",
+		Summary:  "Set consolidateAfter to a duration, such as 5m.",
+		Steps:    p.set("5m", "disruption", "consolidateAfter"),
+		Effect:   "each node's timer then starts at its last pod event; drift, expiration and repair are not affected",
+		Cautions: report.Warn(report.CautionRestart, "Every node without a pod event for that long becomes a candidate immediately, subject to disruption budgets and other blockers."),
 	}}
 	f.Headline = "consolidation is disabled: " + says
 	return []report.Finding{f}

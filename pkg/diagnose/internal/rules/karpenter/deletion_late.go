@@ -67,8 +67,8 @@ func (n *nodeCase) nobodyEnds(d disruption.Drain) *report.Finding {
 	f.Headline = "deleted " + late + " ago, but Karpenter is not running to terminate the node"
 	f.Reason, f.ShortFix = "KarpenterNotRunning", "start Karpenter"
 	f.Remedies = []report.Remedy{{Summary: "Start Karpenter to finish the deletion. If it is uninstalled, remove its finalizers from the NodeClaim and the Node, and terminate the instance yourself.",
-		Steps:   change.RemoveFinalizers(change.NodeClaim(claim.Name)),
-		Caution: "The instance keeps running, and is billed, until you terminate it at the cloud provider."}}
+		Steps:    change.RemoveFinalizers(change.NodeClaim(claim.Name)),
+		Cautions: report.Warn(report.CautionSideEffect, "The instance keeps running, and is billed, until you terminate it at the cloud provider.")}}
 	return &f
 }
 
@@ -105,10 +105,10 @@ func (n *nodeCase) notEvicted(d disruption.Drain) *report.Finding {
 	f.Reason, f.ShortFix = "PodsNotEvicted", "restart Karpenter"
 	f.Headline = strings.TrimSpace(f.Headline)
 	f.Remedies = []report.Remedy{{
-		Summary: "Delete the pods yourself. If this recurs, restart Karpenter to reset its eviction queue.",
-		Steps:   deletions,
-		Caution: "Deletion bypasses the eviction API. A pod without a controller is not recreated.",
-		Effect:  "the drain no longer waits for these pods",
+		Summary:  "Delete the pods yourself. If this recurs, restart Karpenter to reset its eviction queue.",
+		Steps:    deletions,
+		Cautions: report.Warn(report.CautionDataLoss, "Deletion bypasses the eviction API. A pod without a controller is not recreated."),
+		Effect:   "the drain no longer waits for these pods",
 	}}
 	return &f
 }
@@ -156,9 +156,9 @@ func (n *nodeCase) notDetached(d disruption.Drain) *report.Finding {
 		f.Headline = "drained, but " + which + " have blocked termination for " + late
 	}
 	f.Remedies = []report.Remedy{{
-		Summary: "Check the CSI controller, which detaches the volume. If the volume no longer exists, delete the VolumeAttachment.",
-		Steps:   steps,
-		Caution: "Deleting the VolumeAttachment of a mounted volume can corrupt its data.",
+		Summary:  "Check the CSI controller, which detaches the volume. If the volume no longer exists, delete the VolumeAttachment.",
+		Steps:    steps,
+		Cautions: report.Warn(report.CautionDataLoss, "Deleting the VolumeAttachment of a mounted volume can corrupt its data."),
 	}}
 	return &f
 }
@@ -184,7 +184,7 @@ func (n *nodeCase) drainedAndThere(d disruption.Drain) *report.Finding {
 		f.Headline = "drained, but volume " + name + " is still attached after " + late
 		f.Reason, f.ShortFix = "AwaitingVolumeDetachment", "detach the volume"
 		f.Remedies[0].Summary = "Check the CSI controller, which detaches the volume. If the volume no longer exists, delete its VolumeAttachment."
-		f.Remedies[0].Caution = "Deleting the VolumeAttachment of a mounted volume can corrupt its data."
+		f.Remedies[0].Warn(report.CautionDataLoss, "Deleting the VolumeAttachment of a mounted volume can corrupt its data.")
 	}
 	return &f
 }

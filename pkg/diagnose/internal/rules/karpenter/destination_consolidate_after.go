@@ -52,7 +52,7 @@ func (n *nodeCase) destinationConsolidateAfter(need *placement.Need, protected [
 		until = need.Constraint.Until
 		f.Arithmetic += "; the first node that fits the pod becomes a destination at " + check.UTC(until)
 	}
-	f.Figures = []report.Figure{{Name: "cause", Text: fmt.Sprintf("Karpenter moves no pod to a node that had a pod added or removed within consolidateAfter. That lasts until at least %s.", n.Clock(until))}}
+	f.Figures = []report.Figure{report.FigureCause.Row(fmt.Sprintf("Karpenter moves no pod to a node that had a pod added or removed within consolidateAfter. That lasts until at least %s.", n.Clock(until)))}
 	f.Remedies = n.shorterAt(protected)
 	return []report.Finding{f}
 }
@@ -75,10 +75,10 @@ func (n *nodeCase) shorterAt(protected []*disruption.Node) []report.Remedy {
 		return nil
 	}
 	return []report.Remedy{{
-		Summary: fmt.Sprintf("Set consolidateAfter in NodePool %s to %s or less, the time since the last pod event on those nodes.", pool.Object.Name, scaledown.Span(shortest.Truncate(time.Second))),
-		Steps:   pool.set(fmt.Sprintf("%ds", int64(shortest/time.Second)), "disruption", "consolidateAfter"),
-		Effect:  "those nodes become consolidation destinations, and all of this node's pods fit in the simulation",
-		Caution: "Those nodes also become consolidatable, as does every node in the NodePool without a pod event for that long.",
+		Summary:  fmt.Sprintf("Set consolidateAfter in NodePool %s to %s or less, the time since the last pod event on those nodes.", pool.Object.Name, scaledown.Span(shortest.Truncate(time.Second))),
+		Steps:    pool.set(fmt.Sprintf("%ds", int64(shortest/time.Second)), "disruption", "consolidateAfter"),
+		Effect:   "those nodes become consolidation destinations, and all of this node's pods fit in the simulation",
+		Cautions: report.Warn(report.CautionRestart, "Those nodes also become consolidatable, as does every node in the NodePool without a pod event for that long."),
 	}}
 }
 

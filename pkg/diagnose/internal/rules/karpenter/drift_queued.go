@@ -44,7 +44,7 @@ func driftQueued(n *nodeCase) []report.Finding {
 		f.Reason = "EmptyNodeSkipped"
 		f.Headline = "drifted (" + check.Cut(reason, 40) + "), but this Karpenter version skips empty nodes"
 		f.Remedies = []report.Remedy{{Summary: "Upgrade Karpenter to 1.5.4, 1.6.2 or later, or delete the NodeClaim.", Steps: change.Delete(change.NodeClaim(claim.Name)),
-			Caution: "The node is drained and its instance terminated; no replacement is launched first."}}
+			Cautions: report.Warn(report.CautionAvailability, "The node is drained and its instance terminated; no replacement is launched first.")}}
 	}
 	if n.driftAllowed() && n.lacksRoom() {
 		f.Reason = "NodeLimitReached"

@@ -69,7 +69,7 @@ func expiryIgnoresBudget(n *nodeCase) []report.Finding {
 		return []report.Finding{f} // too late to choose the hour, or too early to delete a working node
 	}
 	f.Remedies = []report.Remedy{{Summary: "To choose the time yourself, delete the NodeClaim earlier.", Steps: change.Delete(change.NodeClaim(claim.Name)),
-		Effect: "the node drains then instead of at " + check.UTC(at), Caution: "As with expiration, no replacement is launched first."}}
+		Effect: "the node drains then instead of at " + check.UTC(at), Cautions: report.Warn(report.CautionAvailability, "As with expiration, no replacement is launched first.")}}
 	return []report.Finding{f}
 }
 

@@ -39,7 +39,7 @@ func (c *Cluster) noInstance(f *report.Finding, claim *karpenter.NodeClaim) {
 	if words == "" {
 		return
 	}
-	f.Figures = append(f.Figures, report.Figure{Name: "message", Text: check.Clip(words)})
+	f.Figures = append(f.Figures, report.FigureMessage.Row(check.Clip(words)))
 	m, known := launchErrors.Match(words)
 	if !known {
 		return

@@ -107,7 +107,7 @@ func (n *nodeCase) needFinding(code report.Code, d *need) report.Finding {
 		f.Headline, detail = noPlaceText(d.Need)
 		f.Summary = fmt.Sprintf("Node %s cannot be deleted: in the simulation, pod %s fits on no other node (%s). %s.", n.State.Name(), scaledown.PodName(d.Pod), n.constraintsText(d.Need), check.Sentence(rest))
 		f.Because, f.Arithmetic = n.needEvidence(d.Need)
-		f.Figures = []report.Figure{{Name: "cause", Text: scaledown.Sentences(detail, check.Sentence(rest)+".")}}
+		f.Figures = []report.Figure{report.FigureCause.Row(scaledown.Sentences(detail, check.Sentence(rest)+"."))}
 	}
 	if d.said != nil {
 		f.Because = append([]report.Evidence{n.verdictEvidence(d.said.Event)}, f.Because...)

@@ -36,8 +36,8 @@ func (n *nodeCase) reasonFinding(d *need) report.Finding {
 		f = n.needFinding(report.SpotToSpotBarred, d)
 		if f.Reason = "SpotToSpotDisabled"; !n.gateIsMoot(d) {
 			f.Remedies = []report.Remedy{{Summary: "Enable the SpotToSpotConsolidation feature gate in Karpenter.",
-				Steps:   n.SetKarpenterVariable("FEATURE_GATES", "feature-gates", n.GatesWith("SpotToSpotConsolidation")),
-				Caution: "This affects every NodePool, and cheaper spot types may be interrupted more often. A replacement also requires 15 cheaper instance types."}}
+				Steps:    n.SetKarpenterVariable("FEATURE_GATES", "feature-gates", n.GatesWith("SpotToSpotConsolidation")),
+				Cautions: report.Warn(report.CautionSideEffect, "This affects every NodePool, and cheaper spot types may be interrupted more often. A replacement also requires 15 cheaper instance types.")}}
 		}
 	case placement.TooFewSpot:
 		f = n.needFinding(report.SpotToSpotBarred, d)
@@ -102,7 +102,7 @@ func (n *nodeCase) excludedByRequirement(f *report.Finding, d *need) {
 	f.Reason, f.Key, f.Title, f.ShortFix = "ExcludedByRequirement", r.Key, "", "allow smaller instances"
 	f.Headline = "a NodePool requirement excludes every cheaper instance type that fits"
 	f.Summary += fmt.Sprintf(" Without requirement %s, it would be replaced by %s, saving %s.", rule, x.Replacement.InstanceType, scaledown.Monthly(x.Saving))
-	f.Figures = []report.Figure{{Name: "cause", Text: fmt.Sprintf("%s excludes %s", rule, x.Replacement.InstanceType)}}
+	f.Figures = []report.Figure{report.FigureCause.Row(fmt.Sprintf("%s excludes %s", rule, x.Replacement.InstanceType))}
 	f.Because = append(f.Because, n.pool.Field(fmt.Sprintf("spec.template.spec.requirements[%d]", x.Index), rule, "excludes "+x.Replacement.InstanceType))
 	path := fmt.Sprintf("/spec/template/spec/requirements/%d", x.Index)
 	ops := []change.Op{{Op: "test", Path: path + "/key", Value: r.Key}, {Op: "replace", Path: path + "/values", Value: values}}
@@ -110,7 +110,7 @@ func (n *nodeCase) excludedByRequirement(f *report.Finding, d *need) {
 		ops[1] = change.Op{Op: "remove", Path: path}
 	}
 	f.Remedies = []report.Remedy{{Summary: fmt.Sprintf("Unless the requirement is intended, allow %s.", x.Replacement.InstanceType), Steps: change.JSONPatch(change.NodePool(n.pool.Object.Name), ops...),
-		Caution: "Karpenter may then use this size for any pod of the NodePool."}}
+		Cautions: report.Warn(report.CautionSideEffect, "Karpenter may then use this size for any pod of the NodePool.")}}
 }
 
 // allowing are the values with which a requirement also allows one more.
@@ -136,7 +136,7 @@ func (n *nodeCase) ignorePreferences() []report.Remedy {
 		return nil
 	}
 	return []report.Remedy{{Summary: "Remove the preference from the workload, or set PREFERENCE_POLICY=Ignore in Karpenter.", Steps: steps,
-		Caution: "The setting affects every workload: replicas may then share a node or a zone."}}
+		Cautions: report.Warn(report.CautionAvailability, "The setting affects every workload: replicas may then share a node or a zone.")}}
 }
 
 // podsFitNowhere: a pod fits on no other node, and no NodePool can launch one for it.
@@ -222,7 +222,7 @@ func (n *nodeCase) raiseLimit(pool *Pool, name corev1.ResourceName) report.Remed
 		limit.Add(n.capacity(name))
 	}
 	return report.Remedy{Summary: fmt.Sprintf("Raise spec.limits.%s of NodePool %s to %s or more.", name, pool.Object.Name, &limit), Steps: pool.set(limit.String(), "limits", string(name)),
-		Effect: "the limit then allows a new node of this node's size", Caution: "The NodePool can then grow to the new limit."}
+		Effect: "the limit then allows a new node of this node's size", Cautions: report.Warn(report.CautionSideEffect, "The NodePool can then grow to the new limit.")}
 }
 
 func (n *nodeCase) capacity(name corev1.ResourceName) resource.Quantity {

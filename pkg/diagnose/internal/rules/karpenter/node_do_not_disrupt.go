@@ -33,7 +33,7 @@ func nodeDoNotDisrupt(n *nodeCase) []report.Finding {
 		f.Reason = "NodePoolTemplate"
 		f.Remedies = append(f.Remedies, report.Remedy{Summary: "Remove the annotation from the NodePool template too, so that new nodes do not inherit it.",
 			Steps: n.pool.set(nil, "template", "metadata", "annotations", key), Effect: "existing nodes keep the annotation",
-			Caution: "The template hash changes, so every node in the NodePool drifts (NodePoolDrifted)."})
+			Cautions: report.Warn(report.CautionRestart, "The template hash changes, so every node in the NodePool drifts (NodePoolDrifted).")})
 	}
 	f.Summary = fmt.Sprintf("%s is annotated %s: \"true\"%s, which blocks all voluntary disruption.", n.Title(), key, from)
 	f.Because = append(f.Because, n.quote(disruptionBlocked, karpenter.BlockedEvent(karpenter.NodeDoNotDisrupt, n.Release.Rules))...)

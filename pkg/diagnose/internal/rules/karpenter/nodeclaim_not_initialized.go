@@ -143,16 +143,16 @@ func (n *nodeCase) initialize() []report.Remedy {
 	var out []report.Remedy
 	for _, t := range n.leftTaints() {
 		out = append(out, report.Remedy{
-			Summary: "Check the agent or DaemonSet that should remove taint " + t.Key + ". Remove the taint yourself only once that agent works.",
-			Steps:   change.RemoveTaint(n.State.Node, t.Key, t.Effect),
-			Caution: "Pods can then be scheduled on the node before the agent is ready.",
+			Summary:  "Check the agent or DaemonSet that should remove taint " + t.Key + ". Remove the taint yourself only once that agent works.",
+			Steps:    change.RemoveTaint(n.State.Node, t.Key, t.Effect),
+			Cautions: report.Warn(report.CautionAvailability, "Pods can then be scheduled on the node before the agent is ready."),
 		})
 	}
 	if n.lost() {
 		return []report.Remedy{{
-			Summary: "If the instance still exists, delete the NodeClaim. Otherwise Karpenter garbage-collects it; it checks every 2 minutes.",
-			Steps:   change.Delete(change.NodeClaim(n.State.NodeClaim.Name)),
-			Caution: "The instance is terminated with everything that runs on it.",
+			Summary:  "If the instance still exists, delete the NodeClaim. Otherwise Karpenter garbage-collects it; it checks every 2 minutes.",
+			Steps:    change.Delete(change.NodeClaim(n.State.NodeClaim.Name)),
+			Cautions: report.Warn(report.CautionDataLoss, "The instance is terminated with everything that runs on it."),
 		}}
 	}
 	if n.State.Node == nil {
@@ -166,9 +166,9 @@ func (n *nodeCase) initialize() []report.Remedy {
 	}
 	if len(out) == 0 {
 		out = append(out, report.Remedy{
-			Summary: "If the node cannot recover, delete its NodeClaim.",
-			Steps:   change.Delete(change.NodeClaim(n.State.NodeClaim.Name)),
-			Caution: "The instance is terminated and the pods on it are evicted.",
+			Summary:  "If the node cannot recover, delete its NodeClaim.",
+			Steps:    change.Delete(change.NodeClaim(n.State.NodeClaim.Name)),
+			Cautions: report.Warn(report.CautionRestart, "The instance is terminated and the pods on it are evicted."),
 		})
 	}
 	return out

@@ -58,7 +58,7 @@ func nodePoolNotFound(n *nodeCase) []report.Finding {
 		f.Reason, f.Key = "NodePoolDeleted", name
 		f.Because = append(f.Because, n.quote(disruptionBlocked, karpenter.BlockedEvent(karpenter.NodePoolNotFound(name), n.Release.Rules))...)
 		f.Remedies = []report.Remedy{{Summary: "Recreate the NodePool, or delete the NodeClaim.", Steps: change.Delete(change.NodeClaim(n.State.NodeClaim.Name)),
-			Caution: "The node is drained and its instance terminated; no replacement is launched first."}}
+			Cautions: report.Warn(report.CautionAvailability, "The node is drained and its instance terminated; no replacement is launched first.")}}
 		if owner != "" {
 			f.Because = append(f.Because, n.claimField("metadata.ownerReferences", "NodePool "+check.Cut(name, 100)+" "+check.Cut(owner, 60), "the owner was deleted, so the NodeClaim is garbage-collected"))
 			f.Remedies[0].Summary = "To choose the time yourself, delete the NodeClaim. Recreating the NodePool does not prevent garbage collection: its UID differs."

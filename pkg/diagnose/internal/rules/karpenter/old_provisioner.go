@@ -60,7 +60,7 @@ func (n *nodeCase) provisionerKeeps(p *provisioner) (report.Finding, bool) {
 	source := "api:provisioners.karpenter.sh/" + name
 	patch := change.Field(map[string]any{"ttlSecondsAfterEmpty": nil, "consolidation": change.Field(true, "enabled")}, "spec")
 	turnOn := report.Remedy{Summary: "Enable consolidation so that Karpenter removes empty and underutilized nodes.",
-		Steps: change.MergePatch(provisionerObject(p.Metadata.Name), patch), Caution: "Consolidation then evicts running pods on every node of the Provisioner."}
+		Steps: change.MergePatch(provisionerObject(p.Metadata.Name), patch), Cautions: report.Warn(report.CautionRestart, "Consolidation then evicts running pods on every node of the Provisioner.")}
 	switch {
 	case consolidates:
 		return report.Finding{}, false

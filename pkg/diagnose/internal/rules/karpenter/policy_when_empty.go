@@ -65,7 +65,7 @@ func nodePolicyWhenEmpty(n *nodeCase) []report.Finding {
 
 func (p *Pool) otherPolicy() report.Remedy {
 	return report.Remedy{Summary: "Set consolidationPolicy: WhenEmptyOrUnderutilized, or move the pods yourself.",
-		Steps:   p.set(karpenter.WhenEmptyOrUnderutilized, "disruption", "consolidationPolicy"),
-		Effect:  "nodes with pods become consolidation candidates; their removal then depends on free capacity and prices",
-		Caution: "Consolidation then evicts and reschedules running pods."}
+		Steps:    p.set(karpenter.WhenEmptyOrUnderutilized, "disruption", "consolidationPolicy"),
+		Effect:   "nodes with pods become consolidation candidates; their removal then depends on free capacity and prices",
+		Cautions: report.Warn(report.CautionRestart, "Consolidation then evicts and reschedules running pods.")}
 }

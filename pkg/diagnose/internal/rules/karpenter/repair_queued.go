@@ -131,7 +131,7 @@ func (n *nodeCase) repairStopped() (held, bool) {
 	}
 	return held{sum: sum, reason: "TooManyUnhealthy", headline: "too many unhealthy nodes", because: n.quote("NodeRepairBlocked", karpenter.RepairStopped(pool)),
 		text:     fmt.Sprintf("but Karpenter pauses repair while more than 20%% of a NodePool is unhealthy: %d of %s are, and %d may be", breaker.Unhealthy, check.Plural(breaker.Nodes, "node"), breaker.Allowed),
-		remedies: []report.Remedy{{Summary: "Find the common cause of the unhealthy nodes. To replace a single node, delete its NodeClaim.", Steps: change.Delete(change.NodeClaim(n.State.NodeClaim.Name)), Caution: "No replacement is launched first."}}}, true
+		remedies: []report.Remedy{{Summary: "Find the common cause of the unhealthy nodes. To replace a single node, delete its NodeClaim.", Steps: change.Delete(change.NodeClaim(n.State.NodeClaim.Name)), Cautions: report.Warn(report.CautionAvailability, "No replacement is launched first.")}}}, true
 }
 
 // repairBudgets: the pool's budgets leave nothing for Unhealthy.

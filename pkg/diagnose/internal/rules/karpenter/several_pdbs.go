@@ -87,7 +87,7 @@ func (n *nodeCase) dropDuplicates(blockers []disruption.Blocker) []report.Remedy
 		}
 	}
 	return []report.Remedy{{Summary: fmt.Sprintf("Delete the duplicate %s %s.", check.Noun(len(dropped), "PodDisruptionBudget"), scaledown.Some(dropped)), Steps: steps,
-		Caution: fmt.Sprintf("Only %s then protects the pods, with the same selector and at least as strictly.", scaledown.Some(kept))}}
+		Cautions: report.Warn(report.CautionSideEffect, fmt.Sprintf("Only %s then protects the pods, with the same selector and at least as strictly.", scaledown.Some(kept)))}}
 }
 
 func (c *Cluster) pdbNamed(namespace, name string) *policyv1.PodDisruptionBudget {

@@ -29,9 +29,9 @@ func staticNodePool(p *Pool) []report.Finding {
 		p.Field("spec.replicas", fmt.Sprint(s.Replicas), "the number of nodes that Karpenter maintains; consolidationPolicy and consolidateAfter are ignored"))
 	fewer := max(s.Replicas-1, 0)
 	r := report.Remedy{
-		Summary: fmt.Sprintf("Lower spec.replicas to %d to remove one node.", fewer),
-		Steps:   p.set(fewer, "replicas"),
-		Caution: "Karpenter picks the surplus nodes and deletes them immediately, regardless of disruption budgets.",
+		Summary:  fmt.Sprintf("Lower spec.replicas to %d to remove one node.", fewer),
+		Steps:    p.set(fewer, "replicas"),
+		Cautions: report.Warn(report.CautionAvailability, "Karpenter picks the surplus nodes and deletes them immediately, regardless of disruption budgets."),
 	}
 	if p.ClaimsErr == nil {
 		f.Arithmetic = fmt.Sprintf("%d running - %d replicas: surplus %d; %d more await replacements", s.Running, s.Replicas, s.Surplus(), s.Pending)

@@ -51,10 +51,10 @@ func (n *nodeView) explainFullPool(f *report.Finding, state checkpoint.CPUState)
 			which = "any one of the pods " + check.Join(owners[:min(len(owners), most)])
 		}
 		f.Remedies = append([]report.Remedy{{
-			Summary: fmt.Sprintf("Delete %s while the kubelet is running. Its CPUs return to the shared pool, which makes the checkpoint valid.", which),
-			Caution: "Keep at least one CPU in the shared pool. A new exclusive pod of the same size would empty it again.",
+			Summary:  fmt.Sprintf("Delete %s while the kubelet is running. Its CPUs return to the shared pool, which makes the checkpoint valid.", which),
+			Cautions: report.Warn(report.CautionPrecondition, "Keep at least one CPU in the shared pool. A new exclusive pod of the same size would empty it again."),
 		}}, f.Remedies...)
 		return
 	}
-	f.Remedies[0].Caution += " The same pods will empty the shared pool again, and the following start will fail."
+	f.Remedies[0].Warn(report.CautionAvailability, "The same pods will empty the shared pool again, and the following start will fail.")
 }

@@ -30,7 +30,7 @@ func ignoredSetting(n *nodeView) []report.Finding {
 			r.Summary = fmt.Sprintf("Pass the setting as a kubelet flag (%s), then restart the kubelet. It has no configuration field.", arguments)
 		}
 		if m.Meant == "reservedSystemCPUs" && n.Config.CPUManagerPolicy == "static" {
-			r.Caution = "With the static policy, also delete the checkpoint if a pod holds one of these CPUs."
+			r.Warn(report.CautionPrecondition, "With the static policy, also delete the checkpoint if a pod holds one of these CPUs.")
 		}
 		f.Remedies = []report.Remedy{r}
 		out = append(out, f)

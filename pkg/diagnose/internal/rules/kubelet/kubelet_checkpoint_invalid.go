@@ -70,7 +70,7 @@ func (n *nodeView) checkpointFinding(fault managers.CheckpointFault) report.Find
 		f.Because = append(f.Because, n.FileEvidence(at, "policyName", fault.Written, notRestored(reason, manager, file)), n.ConfigEvidence(fault.Field, fault.Configured, ""))
 		f.Because = append(f.Because, n.managers.LogEvidence(reason)...)
 		f.Headline = fmt.Sprintf("%s changed from %s to %s", fault.Field, fault.Written, fault.Configured)
-		f.Figures = []report.Figure{{Name: "cause", Text: fmt.Sprintf("%s still records policy %s", path.Base(file), fault.Written)}}
+		f.Figures = []report.Figure{report.FigureCause.Row(fmt.Sprintf("%s still records policy %s", path.Base(file), fault.Written))}
 		f.Remedies = n.managers.DeleteForPolicy(file)
 	case managers.CheckpointFormatUnsupported:
 		f.Summary = fmt.Sprintf("The %s's checkpoint %s has format %d (%s). Kubelet 1.%d cannot read it and will not start.", manager, file, fault.Version, fault.Format, n.Rules.Minor)

@@ -31,7 +31,7 @@ func kubeletConfigInvalid(n *nodeView) []report.Finding {
 		// The kubelet rejects the setting before it reads a checkpoint.
 		f.Explains = []report.Code{report.KubeletCheckpointInvalid}
 		f.Headline = "the kubelet rejects " + cmp.Or(fault.Field, "its configuration") + n.managers.When()
-		f.Figures = []report.Figure{{Name: "message", Text: check.Clip(fault.Message)}}
+		f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(fault.Message))}
 		f.Remedies = n.managers.FaultRemedies(fault)
 		out = append(out, f)
 	}

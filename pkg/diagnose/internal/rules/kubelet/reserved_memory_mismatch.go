@@ -104,7 +104,7 @@ func (n *nodeView) reservedMemoryRemedies(wrong []managers.MemorySum) []report.R
 	r := report.Remedy{Summary: "Make reservedMemory add up to the node's reservation, then restart the kubelet: " + n.mendedText(fixed) + ".",
 		Steps: change.KubeletConfig(n.Name, change.Field(managers.ReservedMemoryPatch(fixed), "reservedMemory")), Effect: "The totals match, and the Memory Manager starts."}
 	if topo, err := n.Topology(); err == nil && len(topo.NUMANodes) > 1 {
-		r.Caution = "Any split with this total works, but the split determines the allocatable memory of each NUMA node."
+		r.Warn(report.CautionNote, "Any split with this total works, but the split determines the allocatable memory of each NUMA node.")
 	}
 	return []report.Remedy{r}
 }

@@ -50,10 +50,10 @@ func reservedSplitsCore(n *nodeView) []report.Finding {
 	f.Figures = []report.Figure{{Name: "reserved", Text: fmt.Sprintf("%s, on a core with %s", reserved, lost)},
 		{Name: "pinnable", Text: fmt.Sprintf("%d of the %d CPUs that the scheduler counts", usable, allocatable)}}
 	f.Remedies = []report.Remedy{{
-		Steps:   n.reserveCPUs(physical),
-		Summary: fmt.Sprintf("Reserve whole cores: CPUs %s%s.", physical, n.fewerCores(reserved)),
-		Effect:  fmt.Sprintf("Allocatable would be %s, and all of it could be exclusive.", check.Plural(usable, "CPU")),
-		Caution: "Drain the node and delete cpu_manager_state first. The kubelet checks the reservation against the checkpoint at startup.",
+		Steps:    n.reserveCPUs(physical),
+		Summary:  fmt.Sprintf("Reserve whole cores: CPUs %s%s.", physical, n.fewerCores(reserved)),
+		Effect:   fmt.Sprintf("Allocatable would be %s, and all of it could be exclusive.", check.Plural(usable, "CPU")),
+		Cautions: report.Warn(report.CautionPrecondition, "Drain the node and delete cpu_manager_state first. The kubelet checks the reservation against the checkpoint at startup."),
 	}}
 	n.managers.CheckGone(&f.Remedies[0], func(after *managers.Node) bool { return len(reservedSplitsCore(nodeOf(after.Node))) == 0 })
 	return []report.Finding{f}

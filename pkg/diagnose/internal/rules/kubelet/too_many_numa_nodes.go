@@ -40,9 +40,9 @@ func tooManyNUMANodes(n *nodeView) []report.Finding {
 		f.Arithmetic = fmt.Sprintf("%d > %s", count, allowed)
 		f.Remedies = []report.Remedy{
 			{Summary: fmt.Sprintf("Set the kubelet's Topology Manager option max-allowable-numa-nodes=%d.", count),
-				Steps:   change.KubeletConfig(n.Name, change.Field(strconv.Itoa(count), "topologyManagerPolicyOptions", "max-allowable-numa-nodes")),
-				Effect:  "The kubelet starts.",
-				Caution: fmt.Sprintf("Each admission evaluates all 2^%d sets of NUMA nodes, so every extra NUMA node slows it down.", count)},
+				Steps:    change.KubeletConfig(n.Name, change.Field(strconv.Itoa(count), "topologyManagerPolicyOptions", "max-allowable-numa-nodes")),
+				Effect:   "The kubelet starts.",
+				Cautions: report.Warn(report.CautionSideEffect, fmt.Sprintf("Each admission evaluates all 2^%d sets of NUMA nodes, so every extra NUMA node slows it down.", count))},
 			{Summary: "Or configure fewer NUMA nodes in the firmware (sub-NUMA clustering, nodes per socket), or set topologyManagerPolicy to none.", Effect: "Policy none aligns no resources.",
 				Steps: change.KubeletConfig(n.Name, change.Field("none", "topologyManagerPolicy"))},
 		}

@@ -100,8 +100,8 @@ func (n *nodeView) unevenRemedies(f *report.Finding, sizes map[int]cpuset.Set, l
 			f.Because = append(f.Because, n.FileEvidence("sys/devices/system/cpu/offline", "", topo.Kernel.Offline.CPUs.String(), "siblings may be among these"))
 		}
 		out = append(out, report.Remedy{
-			Summary: fmt.Sprintf("Bring offline siblings online, or disable SMT. If the core types differ, run pods with exclusive CPUs on other nodes (single-thread cores: %s).", set),
-			Caution: "An assignment that overlaps reserved CPUs makes the kubelet's next start fail.",
+			Summary:  fmt.Sprintf("Bring offline siblings online, or disable SMT. If the core types differ, run pods with exclusive CPUs on other nodes (single-thread cores: %s).", set),
+			Cautions: report.Warn(report.CautionPrecondition, "An assignment that overlaps reserved CPUs makes the kubelet's next start fail."),
 		})
 	}
 	if len(out) == 0 && averaged {

@@ -86,7 +86,7 @@ func keptApart(c *facts.Pod) (detail, bool) {
 		return detail{}, false
 	}
 	first := holders[0].pod
-	d := detail{figures: []report.Figure{{Name: "cause", Text: check.Cut("anti-affinity with "+names(texts, 3), longestWait/2)}},
+	d := detail{figures: []report.Figure{report.FigureCause.Row(check.Cut("anti-affinity with "+names(texts, 3), longestWait/2))},
 		because: []report.Evidence{c.PodField("spec.affinity.podAntiAffinity", key, "not beside "+first.Namespace+"/"+first.Name)}}
 	if theirs {
 		d.because = []report.Evidence{{Source: "api:pods/" + first.Namespace + "/" + first.Name, Field: "spec.affinity.podAntiAffinity", Value: key, Means: "not beside this pod"}}
@@ -132,7 +132,7 @@ func wantedBeside(c *facts.Pod) (detail, bool) {
 		because := []report.Evidence{c.PodField("spec.affinity.podAffinity", selects, "pods that have to be in the same "+term.TopologyKey)}
 		switch {
 		case len(at) > 0:
-			return detail{figures: []report.Figure{{Name: "cause", Text: check.Cut("pod affinity requires a node with "+names(at, 3), longestWait/2)}}, because: because,
+			return detail{figures: []report.Figure{report.FigureCause.Row(check.Cut("pod affinity requires a node with "+names(at, 3), longestWait/2))}, because: because,
 				remedy: report.Remedy{Summary: "Free capacity on the nodes of those pods, or make the pod affinity preferred."}}, true
 		case allPods(c) && !speaksOf(&term, c.Object, c.Object): // the first of its own kind may be anywhere
 			return detail{headline: fmt.Sprintf("its affinity wants it beside a pod with %s, and none runs", selects), because: because,

@@ -170,7 +170,7 @@ func labelRemedy(c *facts.Pod, nodes []corev1.Node, d demand, has []string) repo
 		}
 		if i := slices.IndexFunc(nodes, func(n corev1.Node) bool { return !barredByTaint(c, &n) }); i >= 0 {
 			return report.Remedy{Summary: "Label a node that is meant for this pod, or remove the selector from the pod template.", Steps: change.Label(change.Node(nodes[i].Name), map[string]string{key: value}),
-				Caution: "Whatever else selects the label may come there too."}
+				Cautions: report.Warn(report.CautionSideEffect, "Whatever else selects the label may come there too.")}
 		}
 	}
 	return report.Remedy{Summary: "Correct one of both: the labels of the nodes, or what the pod template selects.", Steps: listLabels(c)}

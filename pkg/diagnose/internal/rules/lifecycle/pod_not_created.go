@@ -53,7 +53,7 @@ func NotCreated(n *facts.Node, r Refusal) report.Finding {
 	if r.Wants > 0 {
 		f.Figures = append(f.Figures, report.Figure{Name: "pods", Text: fmt.Sprintf("%d of %d exist", r.Has, r.Wants)})
 	}
-	f.Figures = append(f.Figures, report.Figure{Name: "message", Text: check.Cut(says, longestSays)})
+	f.Figures = append(f.Figures, report.FigureMessage.Row(check.Cut(says, longestSays)))
 	if !r.At.IsZero() {
 		f.Figures = append(f.Figures, report.Figure{Name: "last try", Text: check.Lasted(n.At.Sub(r.At)) + " ago"})
 	}

@@ -94,11 +94,11 @@ func untaintControlPlane(c *facts.Pod) change.Steps {
 
 // deletePod is a fix that works by making a controller recreate a pod.
 func deletePod(p *corev1.Pod, summary string) report.Remedy {
-	caution := "The pod is unavailable until its controller has recreated it."
+	cautions := report.Warn(report.CautionAvailability, "The pod is unavailable until its controller has recreated it.")
 	if metav1.GetControllerOfNoCopy(p) == nil {
-		caution = "No controller recreates this pod: save its manifest first."
+		cautions = report.Warn(report.CautionDataLoss, "No controller recreates this pod: save its manifest first.")
 	}
-	return report.Remedy{Summary: summary, Steps: change.Delete(change.Pod(p.Namespace, p.Name)), Caution: caution}
+	return report.Remedy{Summary: summary, Steps: change.Delete(change.Pod(p.Namespace, p.Name)), Cautions: cautions}
 }
 
 func objectOf(ref workload.Ref) change.Object {

@@ -209,7 +209,7 @@ func barsClaim(v *corev1.PersistentVolume, claim *corev1.PersistentVolumeClaim) 
 		return nil
 	case v.Status.Phase == corev1.VolumeReleased && of != nil:
 		bars = append(bars, detail{headline: fmt.Sprintf("volume %s would fit, and is still bound to a deleted PVC", v.Name),
-			remedy: report.Remedy{Summary: "If the new PVC can have its data, remove its claimRef.", Caution: "The old PVC's data is still on the volume.",
+			remedy: report.Remedy{Summary: "If the new PVC can have its data, remove its claimRef.", Cautions: report.Warn(report.CautionSideEffect, "The old PVC's data is still on the volume."),
 				Steps: change.MergePatch(change.Object{APIVersion: "v1", Kind: "PersistentVolume", Name: v.Name}, change.Field(nil, "spec", "claimRef"))}})
 	case of != nil && (of.Name != claim.Name || of.Namespace != claim.Namespace):
 		add(fmt.Sprintf("volume %s would fit, and is kept for claim %s/%s", v.Name, of.Namespace, of.Name), "Take claimRef out of the volume, or write this claim into it.")

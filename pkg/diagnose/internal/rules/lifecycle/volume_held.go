@@ -121,18 +121,18 @@ func heldWithoutPod(c *facts.Pod, message string) (headline string, figures []re
 func freesFromSilent(c *facts.Pod, node *corev1.Node, pod string) report.Remedy {
 	if v, err := version.ParseGeneric(node.Status.NodeInfo.KubeletVersion); err == nil && v.LessThan(takesOutOfService) {
 		if pod == "" {
-			return report.Remedy{Summary: "Bring that node back. If its machine is off for good, delete the node: the volume comes free some 6 minutes later.", Steps: change.Delete(change.Node(node.Name)), Caution: writesTwice}
+			return report.Remedy{Summary: "Bring that node back. If its machine is off for good, delete the node: the volume comes free some 6 minutes later.", Steps: change.Delete(change.Node(node.Name)), Cautions: report.Warn(report.CautionDataLoss, writesTwice)}
 		}
 		return report.Remedy{
-			Summary: "Bring that node back. If its machine is off for good, delete that pod by force: the volume comes free some 6 minutes later.",
-			Steps:   change.Delete(change.Pod(c.Object.Namespace, pod)).Flags("--grace-period=0", "--force"),
-			Caution: writesTwice}
+			Summary:  "Bring that node back. If its machine is off for good, delete that pod by force: the volume comes free some 6 minutes later.",
+			Steps:    change.Delete(change.Pod(c.Object.Namespace, pod)).Flags("--grace-period=0", "--force"),
+			Cautions: report.Warn(report.CautionDataLoss, writesTwice)}
 	}
 	taint := change.Taint(node, corev1.Taint{Key: corev1.TaintNodeOutOfService, Value: "nodeshutdown", Effect: corev1.TaintEffectNoExecute})
 	return report.Remedy{
-		Summary: "Bring that node back. If its machine is off for good, say so: then its pods are deleted and the volume comes free.",
-		Steps:   taint.Making(change.Deletes, taint.Edits()...),
-		Caution: writesTwice}
+		Summary:  "Bring that node back. If its machine is off for good, say so: then its pods are deleted and the volume comes free.",
+		Steps:    taint.Making(change.Deletes, taint.Edits()...),
+		Cautions: report.Warn(report.CautionDataLoss, writesTwice)}
 }
 
 // machineWith is the machine that has the volume by the message, or by what nodes say of theirs; node is nil where it is none of the cluster.

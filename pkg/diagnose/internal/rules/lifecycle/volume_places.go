@@ -95,7 +95,7 @@ func apartVolumes(a, b tied) detail {
 	return detail{headline: check.Cut(fmt.Sprintf("its volumes are apart: one %s, one %s", a.where(), b.where()), check.LongestHeadline), because: append(a.evidence(), b.evidence()...),
 		figures: []report.Figure{{Name: "volumes", Text: check.Cut(fmt.Sprintf("of claim %s %s, of claim %s %s", a.claim.Name, a.where(), b.claim.Name, b.where()), longestWait/2)}},
 		remedy: report.Remedy{Summary: "Recreate the PVC whose data you can discard or copy. A StorageClass with volumeBindingMode: WaitForFirstConsumer puts both where the pod is.",
-			Caution: "A new PVC starts without the old one's data."}}
+			Cautions: report.Warn(report.CautionDataLoss, "A new PVC starts without the old one's data.")}}
 }
 
 // whyOutOfReach says why the nodes that reach a volume do not take the pod; bars is false where only their room can be it.
@@ -109,16 +109,16 @@ func whyOutOfReach(c *facts.Pod, t tied, nodes []corev1.Node) (d detail, bars bo
 		d.remedy = report.Remedy{Summary: "Bring that node back, or delete the PVC and the pod so that both are recreated elsewhere.",
 			Steps: change.Delete(change.Object{APIVersion: "v1", Kind: "PersistentVolumeClaim", Namespace: t.claim.Namespace, Name: t.claim.Name}).Flags("--wait=false").
 				Then(change.Delete(change.Pod(c.Object.Namespace, c.Object.Name))),
-			Caution: "What is on the volume is lost, unless something else has a copy."}
+			Cautions: report.Warn(report.CautionDataLoss, "What is on the volume is lost, unless something else has a copy.")}
 		if t.volume.Annotations["pv.kubernetes.io/provisioned-by"] == "" { // a person wrote it
 			d.remedy = report.Remedy{Summary: fmt.Sprintf("Recreate the PersistentVolume with an existing node in spec.nodeAffinity, such as %s.", nodes[0].Name), Steps: change.Inspect("", "get", "nodes")}
 		}
 	case len(there) == 0:
 		d.headline = fmt.Sprintf("its volume is %s, where the cluster has no node", t.where())
-		d.remedy = report.Remedy{Summary: fmt.Sprintf("Add a node %s.", t.where()), Caution: "An autoscaler needs a node group in that zone alone to choose it."}
+		d.remedy = report.Remedy{Summary: fmt.Sprintf("Add a node %s.", t.where()), Cautions: report.Warn(report.CautionPrecondition, "An autoscaler needs a node group in that zone alone to choose it.")}
 	case !slices.ContainsFunc(there, func(n corev1.Node) bool { match, err := wants.Match(&n); return err == nil && match }):
 		d.headline = fmt.Sprintf("its volume is %s, which its node selector excludes", t.where())
-		d.remedy = report.Remedy{Summary: fmt.Sprintf("Make the pod select %s, or recreate the PVC so that its volume is provisioned where the pod can run.", t.place()), Caution: "A new PVC starts without the old one's data."}
+		d.remedy = report.Remedy{Summary: fmt.Sprintf("Make the pod select %s, or recreate the PVC so that its volume is provisioned where the pod can run.", t.place()), Cautions: report.Warn(report.CautionDataLoss, "A new PVC starts without the old one's data.")}
 	default:
 		return outOfReachFor(c, t, there, d)
 	}

@@ -293,7 +293,7 @@ func (w Wait) finding(c *facts.Pod, code report.Code, d detail) report.Finding {
 			f.Cap(report.Likely)
 		}
 	}
-	f.Figures = slices.Clone(d.figures[:min(len(d.figures), mostFigures)])
+	f.Figures = report.Figures(d.figures).Top(mostFigures)
 	says, quoted := facts.CauseIn(cmp.Or(w.says, w.message)), w.cause == "" && w.message != ""
 	if d.headline == "" {
 		line, _, _ := strings.Cut(says, "\n")
@@ -303,7 +303,7 @@ func (w Wait) finding(c *facts.Pod, code report.Code, d detail) report.Finding {
 		}
 	}
 	if quoted {
-		f.Figures = append(f.Figures, report.Figure{Name: "message", Text: check.CutInside(says, longestWait)})
+		f.Figures = append(f.Figures, report.FigureMessage.Row(check.CutInside(says, longestWait)))
 	}
 	if code == w.Code && !w.since.IsZero() && len(f.Figures) <= mostFigures {
 		f.Figures = append(f.Figures, report.Figure{Name: "waiting", Text: fmt.Sprintf("since %s, for %s", c.Clocks([]time.Time{w.since}), check.Lasted(c.At.Sub(w.since)))})

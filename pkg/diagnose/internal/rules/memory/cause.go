@@ -11,7 +11,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/exits"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/language"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memcg"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memsize"
@@ -89,10 +88,9 @@ func (why cause) describe(f *report.Finding) {
 		if len(f.Figures) > 0 && f.Figures[0].Share != nil {
 			at = 1
 		}
-		f.Figures = slices.Insert(f.Figures, at, report.Figure{Name: "cause", Text: why.text})
+		f.Figures = slices.Insert(f.Figures, at, report.FigureCause.Row(why.text))
 		if len(f.Figures) > mostFigures {
-			f.Figures = slices.DeleteFunc(f.Figures, func(figure report.Figure) bool { return figure.Name == exits.UptimeFigure })
-			f.Figures = f.Figures[:min(len(f.Figures), mostFigures)]
+			f.Figures = report.Figures(f.Figures).Top(mostFigures)
 		}
 	}
 	f.Because = check.Dedupe(append(f.Because, why.because...))

@@ -127,6 +127,7 @@ func unboundedCache(u full) (cause, bool) {
 	size, _ := u.Runtime.Setting(program.CacheMax)
 	policy, _ := u.Runtime.Setting(program.EvictionPolicy)
 	fix := memsize.Set(u.Profile, size, memsize.Value(size, fits)).And(policy, "allkeys-lru").Remedy("Bound the data set.", 0)
-	why.remedies = warned([]report.Remedy{fix}, "allkeys-lru deletes keys, so unless Redis is a cache, keep noeviction and size the limit for the data.")
+	fix.Warn(report.CautionDataLoss, "allkeys-lru deletes keys, so unless Redis is a cache, keep noeviction and size the limit for the data.")
+	why.remedies = []report.Remedy{fix}
 	return why, true
 }

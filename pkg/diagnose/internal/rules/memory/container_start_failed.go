@@ -35,7 +35,7 @@ func containerStartFailed(c *facts.Pod) []report.Finding {
 		}
 		if says != "" {
 			const longest = 200
-			f.Figures = []report.Figure{{Name: "message", Text: check.CutInside(says, longest)}}
+			f.Figures = []report.Figure{report.FigureMessage.Row(check.CutInside(says, longest))}
 		}
 		c.LimitTooSmall(k.Name, end.Message, &f)
 		out = append(out, f)

@@ -57,7 +57,7 @@ func oomWithoutKill(c *facts.Pod, m memcg.Group) (report.Finding, bool) {
 		append(memoryCount(c, m, "oom", "OOMs"), memoryCount(c, m, "oom_kill", "kills")...)...)
 	f.Reason = "OOMWithoutKill"
 	f.State, f.Headline = "out of memory", headline
-	f.Figures = []report.Figure{{Name: "cause", Text: "most likely oom_score_adj is -1000, so processes hang or allocations fail"}}
+	f.Figures = []report.Figure{report.FigureCause.Row("most likely oom_score_adj is -1000, so processes hang or allocations fail")}
 	if more, ok := limitOfGroup(c, m, 0, neverSeen); ok {
 		f.Remedies = []report.Remedy{more}
 	}

@@ -37,7 +37,7 @@ func othersKilled(c *facts.Pod, v oomVerdict, all []oomVerdict) (report.Figure, 
 	if len(parts) > most {
 		parts = append(parts[:most], fmt.Sprintf("%d more", len(parts)-most))
 	}
-	return report.Figure{Name: report.OthersFigure, Text: strings.Join(parts, "; ")}, len(parts) > 0
+	return report.FigureOthers.Row(strings.Join(parts, "; ")), len(parts) > 0
 }
 
 // oomFigures are what filled the memory, when it was killed and how long it lived.
@@ -64,7 +64,7 @@ func oomFigures(c *facts.Pod, v oomVerdict) []report.Figure {
 		out = append(out, report.Figure{Name: "note", Text: text})
 	}
 	if life := lifeOf(c, v); life > 0 {
-		out = append(out, report.Figure{Name: exits.UptimeFigure, Text: check.Lasted(life) + " in the last run"})
+		out = append(out, report.FigureUptime.Row(check.Lasted(life)+" in the last run"))
 	}
 	if text := wellSince(c, v); text != "" {
 		out = append(out, report.Figure{Name: "note", Text: text})

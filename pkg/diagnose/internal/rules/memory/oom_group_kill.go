@@ -36,8 +36,8 @@ func oomGroupKill(c *facts.Pod) []report.Finding {
 		}
 	}
 	f.Remedies = []report.Remedy{{
-		Summary: "To kill only one process per OOM, set singleProcessOOMKill: true in the kubelet configuration (1.32 and later).",
-		Caution: "This affects every container on the node, and a container keeps running after it loses a process.",
+		Summary:  "To kill only one process per OOM, set singleProcessOOMKill: true in the kubelet configuration (1.32 and later).",
+		Cautions: report.Warn(report.CautionSideEffect, "This affects every container on the node, and a container keeps running after it loses a process."),
 	}}
 	return []report.Finding{f}
 }

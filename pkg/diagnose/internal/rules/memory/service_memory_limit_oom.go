@@ -137,9 +137,9 @@ func enforcedOn(n *facts.Node, group string) (enforced, bool) {
 // raise doubles the reservation: what is needed above a limit was never seen.
 func (r enforced) raise(node string, limit uint64) report.Remedy {
 	out := report.Remedy{
-		Summary: fmt.Sprintf("Raise %s.memory in the kubelet configuration and restart the kubelet.", r.field),
-		Effect:  fmt.Sprintf("Without %s in enforceNodeAllocatable, the reservation only reduces allocatable memory and is not a limit.", r.enforce),
-		Caution: "The node's allocatable memory shrinks by the same amount.",
+		Summary:  fmt.Sprintf("Raise %s.memory in the kubelet configuration and restart the kubelet.", r.field),
+		Effect:   fmt.Sprintf("Without %s in enforceNodeAllocatable, the reservation only reduces allocatable memory and is not a limit.", r.enforce),
+		Cautions: report.Warn(report.CautionSideEffect, "The node's allocatable memory shrinks by the same amount."),
 	}
 	if limit > 0 {
 		out.Summary = fmt.Sprintf("Set %s.memory to %s in the kubelet configuration and restart the kubelet. Demand above the current limit is unknown.", r.field, twice(limit))

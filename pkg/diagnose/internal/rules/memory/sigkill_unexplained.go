@@ -37,7 +37,7 @@ func unexplained(c *facts.Pod, k facts.Container, end *corev1.ContainerStateTerm
 		f.Figures, f.Because = append(f.Figures, peak), append(f.Because, told)
 	}
 	if !isShort && (below || hasNoLimit(c, k)) {
-		f.Figures = append(f.Figures, report.Figure{Name: "cause", Text: "possibly the node ran out of memory, or the signal came from " + others})
+		f.Figures = append(f.Figures, report.FigureCause.Row("possibly the node ran out of memory, or the signal came from "+others))
 		return f
 	}
 	f.Cap(report.Likely)

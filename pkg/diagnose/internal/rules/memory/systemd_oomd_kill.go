@@ -147,7 +147,7 @@ func oomdFinding(c *facts.Pod, kill oomdKill) report.Finding {
 	line := report.Evidence{Source: "kernel:log", Field: fmt.Sprintf("line %d", kill.Line), Value: check.Clip(kill.Text), Means: account}
 	f.Headline = fmt.Sprintf("killed by %s, not at a pod memory limit", kill.Killer)
 	if kill.Cause != "" {
-		f.Figures = append(f.Figures, report.Figure{Name: "cause", Text: userKillCause(kill.Killer, kill.Cause)})
+		f.Figures = append(f.Figures, report.FigureCause.Row(userKillCause(kill.Killer, kill.Cause)))
 	}
 	if kill.Time.HasWall {
 		f.Figures = append(f.Figures, report.Figure{Name: "killed", Text: c.Clocks([]time.Time{kill.Time.Wall})})
@@ -190,7 +190,7 @@ func killerRemedy(n *facts.Node, killer kernlog.Killer) report.Remedy {
 		remedy.Steps = n.Shell(change.Modifies, script)
 	}
 	remedy.Effect = "Kubelet eviction and kernel limits then apply, and both record a reason in the pod's status."
-	remedy.Caution = "This does not remove the memory pressure. Find the thrashing workload, and raise its limit or add node memory."
+	remedy.Warn(report.CautionSideEffect, "This does not remove the memory pressure. Find the thrashing workload, and raise its limit or add node memory.")
 	return remedy
 }
 

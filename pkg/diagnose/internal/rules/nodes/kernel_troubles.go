@@ -52,7 +52,7 @@ func nodeKernelMemory(n *Node) []report.Finding {
 		}
 		f := report.NewFinding(report.NodeImpaired, report.Likely, n.Subject(), fmt.Sprintf("By the node's kernel log, %s.", trouble.headline), line)
 		f.Reason, f.Headline = trouble.reason, trouble.headline
-		f.Figures = []report.Figure{{Name: "message", Text: check.Cut(note.Text, 140)}}
+		f.Figures = []report.Figure{report.FigureMessage.Row(check.Cut(note.Text, 140))}
 		f.Remedies = []report.Remedy{{Summary: trouble.fix}}
 		out = append(out, f)
 	}

@@ -59,7 +59,7 @@ func kubeletComplains(n *Node) []report.Finding {
 		f := report.NewFinding(report.NodeImpaired, report.Likely, n.Subject(), "By the words of the node's kubelet, "+m.Headline+".", last)
 		f.Severity = report.Info
 		n.CauseOf(m).Describe(&f)
-		f.Figures = []report.Figure{{Name: "message", Text: check.CutInside(facts.CauseIn(facts.KlogHead.ReplaceAllString(words, "")), 200)}}
+		f.Figures = []report.Figure{report.FigureMessage.Row(check.CutInside(facts.CauseIn(facts.KlogHead.ReplaceAllString(words, "")), 200))}
 		if m := loggedPod().FindStringSubmatch(words); m != nil {
 			f.Figures = append(f.Figures, report.Figure{Name: "pod", Text: m[1]})
 		}

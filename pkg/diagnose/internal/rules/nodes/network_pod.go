@@ -55,7 +55,7 @@ func (n *Node) noNetwork(f *report.Finding) {
 		f.Headline = "it has no pod network, though its network plugin runs"
 		tell(here, "is ready", "status.containerStatuses", "the node's network plugin pod")
 		f.Remedies = []report.Remedy{{Summary: "Delete the plugin's pod, so that it rewrites its configuration in /etc/cni/net.d. If the files exist, restart the container runtime.",
-			Steps: change.Delete(change.Pod(here.Namespace, here.Name)), Caution: "Its DaemonSet recreates the pod; until then new pods get no network."}}
+			Steps: change.Delete(change.Pod(here.Namespace, here.Name)), Cautions: report.Warn(report.CautionAvailability, "Its DaemonSet recreates the pod; until then new pods get no network.")}}
 	case waits != nil:
 		reason := unscheduled(waits)
 		f.Headline = "its network plugin does not get onto it"

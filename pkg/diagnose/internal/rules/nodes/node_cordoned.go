@@ -100,7 +100,7 @@ func nodeCordoned(n *Node) []report.Finding {
 	who, key, state := n.cordonedBy()
 	if who != "" {
 		f.Reason, f.Key, f.ShortFix = "CordonedByController", key, "wait for the controller"
-		f.Figures = append(f.Figures, report.Figure{Name: "cause", Text: "cordoned by " + who})
+		f.Figures = append(f.Figures, report.FigureCause.Row("cordoned by "+who))
 		if key != "" {
 			f.Because = append(f.Because, n.APIEvidence("metadata["+key+"]", check.Clip(state), "it is at work there"))
 		}

@@ -59,7 +59,7 @@ func nodeImpaired(n *Node) []report.Finding {
 		if cond.Type == corev1.NodeNetworkUnavailable {
 			r.Steps = facts.ShowsPods(n.Node).Steps
 		}
-		add(report.Reason(cond.Type), fault.headline, r, []report.Figure{{Name: "message", Text: check.Clip(strings.TrimSpace(cond.Reason + ": " + cond.Message))}}, e)
+		add(report.Reason(cond.Type), fault.headline, r, []report.Figure{report.FigureMessage.Row(check.Clip(strings.TrimSpace(cond.Reason + ": " + cond.Message)))}, e)
 	}
 	for _, t := range n.Object.Spec.Taints {
 		if t.Key == uninitialized && n.At.Sub(n.Object.CreationTimestamp.Time) > settles {
@@ -131,7 +131,7 @@ func (n *Node) tellsTooLittle() []report.Finding {
 		f.Headline, f.Severity = headline, report.Info // a node that is a container is meant to see a part of its machine
 		f.Remedies = []report.Remedy{{Summary: "Restart the kubelet, which counts only at its start. If it stays so, see in its log what it cannot read, and update it.", Steps: n.RestartKubelet()}}
 		if n.Config.CPUManagerPolicy == "static" || n.Config.MemoryManagerPolicy == "Static" {
-			f.Remedies[0].Caution = "Its checkpoints may no longer fit: drain the node and delete them first."
+			f.Remedies[0].Warn(report.CautionPrecondition, "Its checkpoints may no longer fit: drain the node and delete them first.")
 		}
 		return []report.Finding{f}
 	}

@@ -91,7 +91,7 @@ func (n *Node) begins(cond corev1.NodeCondition, f *report.Finding) bool {
 	age, since := n.At.Sub(n.Object.CreationTimestamp.Time), n.At.Sub(cond.LastTransitionTime.Time)
 	switch {
 	case age < settles:
-		f.Figures = append([]report.Figure{{Name: "cause", Text: f.Headline}}, f.Figures...)
+		f.Figures = append([]report.Figure{report.FigureCause.Row(f.Headline)}, f.Figures...)
 		f.Headline = fmt.Sprintf("it joined %s ago and is not ready yet", check.Lasted(age))
 	case since < starts && justStarted.MatchString(cond.Message):
 		f.Headline = fmt.Sprintf("its kubelet started %s ago and is not ready yet", check.Lasted(since))
@@ -119,7 +119,7 @@ func (n *Node) startFailed(e said) report.Finding {
 		f.Cap(report.Likely)
 	}
 	cause.Describe(&f)
-	f.Figures = []report.Figure{{Name: "message", Text: check.Clip(e.words)}}
+	f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(e.words))}
 	f.Because = append(f.Because, n.ReadyEvidence()...)
 	if strings.Contains(e.words, "memorymanager") {
 		f.Because = append(f.Because, managers.Of(n.Node).MachineStateDiffers()...)
@@ -225,7 +225,7 @@ func (n *Node) notReady(cond corev1.NodeCondition, log kubeletLog) report.Findin
 // explain says why a node cannot run pods, by the words of its kubelet.
 func (n *Node) explain(f *report.Finding, words string) {
 	f.Reason, f.ShortFix, f.Headline = "KubeletNotReady", "check the kubelet's log", "the kubelet reports the node as not ready"
-	f.Figures = []report.Figure{{Name: "message", Text: check.Clip(words)}}
+	f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(words))}
 	f.Remedies = []report.Remedy{{Summary: "Read the kubelet's log on the node.", Steps: n.ReadKubeletLog()}}
 	if cause, known := n.Recognize(words, notReadyMessages); known {
 		cause.Describe(f)
@@ -254,7 +254,7 @@ func (n *Node) silent(cond corev1.NodeCondition, log kubeletLog, since string) r
 		f.Reason, f.ShortFix, f.Headline = "InstanceStopped", "start the machine", "its machine is switched off, by the cloud"
 		f.Because = append(f.Because, n.APIEvidence("spec.taints", switchedOff, "the cloud's controller sees the machine stopped"))
 		f.Remedies = []report.Remedy{{Summary: "Start the machine in the cloud's console."}, {Summary: "If it is to stay off, delete the node, so that its pods go elsewhere.", Steps: change.Delete(change.Node(n.Name)),
-			Caution: "Its pods are deleted, and their data on its disks is lost."}}
+			Cautions: report.Warn(report.CautionDataLoss, "Its pods are deleted, and their data on its disks is lost.")}}
 		return f
 	}
 	for _, e := range []said{log.runtime, log.network} {
@@ -273,7 +273,7 @@ func (n *Node) silent(cond corev1.NodeCondition, log kubeletLog, since string) r
 	n.Gaps.AddText("nodes/"+n.Name+"/kubelet.log", "NotCollected", "why the kubelet does not answer", "the kubelet's log, from the node itself")
 	if n.Object.Labels[karpenter.NodePoolLabel] != "" && n.At.Sub(cond.LastTransitionTime.Time) > repairedAfter {
 		f.Remedies = append([]report.Remedy{{Summary: "Delete the node; Karpenter then terminates the instance and launches another if needed. It removes NotReady nodes on its own only with the feature gate NodeRepair.",
-			Steps: change.Delete(change.Node(n.Name)), Caution: "Data on the node's local disk is lost."}}, f.Remedies...)
+			Steps: change.Delete(change.Node(n.Name)), Cautions: report.Warn(report.CautionDataLoss, "Data on the node's local disk is lost.")}}, f.Remedies...)
 	}
 	return f
 }
@@ -336,6 +336,6 @@ func (n *Node) notHeard(e said, since string) report.Finding {
 	f := report.NewFinding(report.NodeNotReady, report.Likely, n.Subject(), fmt.Sprintf("The node's kubelet runs, and the API server does not accept its status%s: %s.", since, strings.TrimSuffix(check.Clip(e.words), ".")), e.evidence("the kubelet's last message about the API server"))
 	f.Because = append(f.Because, n.ReadyEvidence()...)
 	cause.Describe(&f)
-	f.Figures = []report.Figure{{Name: "message", Text: check.Clip(e.words)}}
+	f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(e.words))}
 	return f
 }

@@ -66,7 +66,7 @@ func (n *Node) suspectOf(f *report.Finding, silent time.Time) {
 	if len(all) > 1 {
 		more = fmt.Sprintf(", and %d more like it", len(all)-1)
 	}
-	f.Figures = append(f.Figures, report.Figure{Name: "cause", Text: "not determined from the available data"},
+	f.Figures = append(f.Figures, report.FigureCause.Row("not determined from the available data"),
 		report.Figure{Name: "suspect", Text: fmt.Sprintf("pod %s has no memory limit, and started %s earlier%s", name, check.Lasted(s.before), more)})
 	f.Because = append(f.Because, report.Evidence{Source: "api:pods/" + name, Field: fmt.Sprintf("spec.containers[%s].resources.limits.memory", s.container), Value: "(absent)",
 		Means: "it may have filled the node's memory, so that the kubelet came to a halt; nothing proves it"})

@@ -56,7 +56,7 @@ func deviceNUMAMismatch(c *podView) []report.Finding {
 		if slices.ContainsFunc(far, func(d managers.Device) bool { return d.DRA }) && k.By == managers.Kubelet {
 			f.Reason, f.ShortFix = "DRADeviceNotAligned", "select the NUMA node"
 			f.Remedies = []report.Remedy{{Summary: "The Topology Manager does not align DRA devices. Request the CPUs in the same ResourceClaim with the dra.cpu driver, and constrain both to one NUMA node.",
-				Caution: "That driver needs cpuManagerPolicy: none."}}
+				Cautions: report.Warn(report.CautionPrecondition, "That driver needs cpuManagerPolicy: none.")}}
 		}
 		if figures := managers.Alignment(c.Pod); len(figures) > 0 {
 			f.Figures = figures

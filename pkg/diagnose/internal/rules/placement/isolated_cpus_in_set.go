@@ -46,7 +46,7 @@ func isolatedCPUsInSet(c *podView) []report.Finding {
 			k.Name, whose, set, isolated), because...)
 		f.Because = append(f.Because, source)
 		f.Headline = fmt.Sprintf("threads are not load-balanced across isolated CPUs %s", isolated)
-		f.Figures = []report.Figure{{Name: "cause", Text: "isolcpus disables load balancing, so some CPUs idle while others are saturated"}}
+		f.Figures = []report.Figure{report.FigureCause.Row("isolcpus disables load balancing, so some CPUs idle while others are saturated")}
 		f.Remedies = []report.Remedy{{
 			Summary: "Remove isolcpus from the node's kernel command line, or pin each thread in the application (sched_setaffinity).",
 			Effect:  "The static policy isolates containers by cpuset, and the kernel then balances load within each cpuset.",

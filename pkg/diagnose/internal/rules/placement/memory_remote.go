@@ -183,14 +183,13 @@ func (c *podView) memoryBookedBeyond(k managers.Pinned, near []int) (report.Find
 // nearMemoryRemedies name what of the Memory Manager's policy and the Topology
 // Manager's is not set yet.
 func (c *podView) nearMemoryRemedies() []report.Remedy {
-	caution := "Existing pages do not migrate, so restart the pod."
 	if c.ConfigErr == nil && c.Config.MemoryManagerPolicy == "Static" {
 		return c.onePlaceRemedies()
 	}
 	return []report.Remedy{{
-		Summary: "Set memoryManagerPolicy to Static, with reservedMemory and a Topology Manager policy. This keeps a Guaranteed pod's memory local to its CPUs.",
-		Steps:   c.staticMemoryPolicy(),
-		Caution: "Drain the node and delete memory_manager_state first, or the kubelet will not start. " + caution,
+		Summary:  "Set memoryManagerPolicy to Static, with reservedMemory and a Topology Manager policy. This keeps a Guaranteed pod's memory local to its CPUs.",
+		Steps:    c.staticMemoryPolicy(),
+		Cautions: report.Warn(report.CautionPrecondition, "Drain the node and delete memory_manager_state first, or the kubelet will not start. Existing pages do not migrate, so restart the pod."),
 	}}
 }
 

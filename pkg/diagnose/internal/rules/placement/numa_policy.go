@@ -2,7 +2,6 @@ package placement
 
 import (
 	"fmt"
-	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -43,13 +42,13 @@ func (c *podView) onePlaceRemedies() []report.Remedy {
 	}
 	if c.host.insists() {
 		again := c.Restart(fmt.Sprintf("Recreate the pod once one NUMA node has enough free capacity. Until then, policy %s would reject it.", c.Config.TopologyManagerPolicy))
-		again.Caution = strings.TrimSpace(again.Caution + " Without enough free capacity the pod is rejected, and its controller recreates it in a loop.")
+		again.Warn(report.CautionAvailability, "Without enough free capacity the pod is rejected, and its controller recreates it in a loop.")
 		return []report.Remedy{again}
 	}
 	return []report.Remedy{{
-		Summary: "Set topologyManagerPolicy to restricted or single-numa-node. The kubelet then rejects a pod instead of splitting it.",
-		Steps:   c.setKubelet("restricted", "topologyManagerPolicy"),
-		Caution: "The policy applies only to new pods. A rejected pod fails, and its controller may recreate it in a loop.",
+		Summary:  "Set topologyManagerPolicy to restricted or single-numa-node. The kubelet then rejects a pod instead of splitting it.",
+		Steps:    c.setKubelet("restricted", "topologyManagerPolicy"),
+		Cautions: report.Warn(report.CautionAvailability, "The policy applies only to new pods. A rejected pod fails, and its controller may recreate it in a loop."),
 	}}
 }
 

@@ -104,7 +104,7 @@ func (c *podView) whySplit(topo *topology.Topology, k managers.Pinned, f *report
 	}
 	f.Reason = "AlignmentNotEnforced"
 	if k.By != managers.Kubelet {
-		f.Figures = []report.Figure{{Name: "cause", Text: fmt.Sprintf("%s chose these CPUs, not the kubelet", k.By)}}
+		f.Figures = []report.Figure{report.FigureCause.Row(fmt.Sprintf("%s chose these CPUs, not the kubelet", k.By))}
 		return fmt.Sprintf(" One NUMA node is large enough, but %s chose these CPUs.", k.By)
 	}
 	if c.ConfigErr != nil {
@@ -123,7 +123,7 @@ func (c *podView) whySplit(topo *topology.Topology, k managers.Pinned, f *report
 			why = "the devices are on NUMA nodes " + facts.IDList(on)
 		}
 	}
-	f.Figures = []report.Figure{{Name: "cause", Text: why}}
+	f.Figures = []report.Figure{report.FigureCause.Row(why)}
 	return fmt.Sprintf(" One NUMA node is large enough (up to %s), but %s.", check.Plural(largest, "CPU"), c.policyLetsThrough())
 }
 

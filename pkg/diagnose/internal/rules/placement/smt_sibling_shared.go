@@ -2,7 +2,6 @@ package placement
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc/cpumanager"
 	"github.com/noderes/kubectl-noderes/pkg/alloc/cpuset"
@@ -65,11 +64,11 @@ func (c *podView) wholeCoreRemedies() []report.Remedy {
 	caution := "With full-pcpus-only, a request that is not a multiple of the threads per core is rejected."
 	if c.ConfigErr == nil && c.Config.CPUManagerPolicyOptions[cpumanager.FullPCPUsOnly] == "true" {
 		again := c.Restart("Request whole cores and recreate the pod. full-pcpus-only=true is set, but applies only to pods admitted since.")
-		again.Caution = strings.TrimSpace(again.Caution + " " + caution)
+		again.Warn(report.CautionSideEffect, caution)
 		return []report.Remedy{again}
 	}
 	return []report.Remedy{{Summary: "Request whole cores and recreate the pod. The CPU Manager option full-pcpus-only=true enforces this.",
-		Steps: c.setKubelet("true", "cpuManagerPolicyOptions", cpumanager.FullPCPUsOnly), Caution: caution}}
+		Steps: c.setKubelet("true", "cpuManagerPolicyOptions", cpumanager.FullPCPUsOnly), Cautions: report.Warn(report.CautionSideEffect, caution)}}
 }
 
 // usersOf says who may run on CPUs: the shared pool, other owners, the system.

@@ -99,7 +99,7 @@ func backOffTimes(c *facts.Pod, f *report.Finding, k facts.Container, rule kubel
 		fix := afterEnd(c, f, k, end, "Check the log for the cause of the exit.")
 		f.Remedies = []report.Remedy{c.LastLog(k.Name, fix)}
 		if said := lastLine(end.Message); said != "" {
-			f.Figures = []report.Figure{{Name: "message", Text: check.Clip(said)}, {Name: "exited", Text: fmt.Sprintf("code %d, %s", end.ExitCode, restarts)}}
+			f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(said)), {Name: "exited", Text: fmt.Sprintf("code %d, %s", end.ExitCode, restarts)}}
 		}
 		if shell, ok := shellCodes[end.ExitCode]; ok {
 			f.Headline = fmt.Sprintf("%s (exit code %d), %s", shell.said, end.ExitCode, restarts)

@@ -60,7 +60,7 @@ func crashedBySignal(c *facts.Pod) []report.Finding {
 			c.EndEvidence(k, fmt.Sprintf("%d = 128 + %d is %s", end.ExitCode, end.ExitCode-128, signal.Name)))
 		f.Reason, f.Past = report.Reason(signal.Name), recovered(c, k)
 		f.Headline = fmt.Sprintf("crashed with %s (exit code %d)", signal.Name, end.ExitCode)
-		f.Figures = append([]report.Figure{{Name: "cause", Text: crash.means}}, exits.Figures(c, k, "crashed", "")...)
+		f.Figures = append([]report.Figure{report.FigureCause.Row(crash.means)}, exits.Figures(c, k, "crashed", "")...)
 		f.Remedies = []report.Remedy{c.LastLog(k.Name, crash.fix)}
 		if end.ExitCode == exits.SIGBUS {
 			if a, full := memsize.DevShmFull(profile.Of(c, k)); full {

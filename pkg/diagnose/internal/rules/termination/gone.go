@@ -108,7 +108,7 @@ func Gone(c *facts.Pod) []report.Finding {
 		f.State, f.Headline = "gone", by.headline
 		f.Remedies = []report.Remedy{{Summary: by.fix}}
 		at(&f, e)
-		f.Figures = append(f.Figures, report.Figure{Name: "message", Text: check.Clip(e.Message)})
+		f.Figures = append(f.Figures, report.FigureMessage.Row(check.Clip(e.Message)))
 		return []report.Finding{f}
 	}
 	// What cancels a deletion comes after what announces it.
@@ -143,7 +143,7 @@ func LastSeen(c *facts.Pod) []report.Finding {
 			f := report.NewFinding(t.code, report.Likely, c.Subject(facts.EventContainer(e)), fmt.Sprintf("The pod no longer exists: %s.", t.headline), facts.EventEvidence(e, "the latest such event"))
 			f.Reason = t.reason
 			f.State, f.Headline = "gone", t.headline
-			f.Figures = []report.Figure{{Name: "time", Text: c.Clocks([]time.Time{facts.LastSeen(e)})}, {Name: "message", Text: check.Clip(e.Message)}}
+			f.Figures = []report.Figure{{Name: "time", Text: c.Clocks([]time.Time{facts.LastSeen(e)})}, report.FigureMessage.Row(check.Clip(e.Message))}
 			f.Remedies = []report.Remedy{lives}
 			return []report.Finding{f}
 		}

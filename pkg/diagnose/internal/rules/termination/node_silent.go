@@ -39,7 +39,7 @@ func nodeSilent(c *facts.Pod) []report.Finding {
 	} else {
 		f.Summary = fmt.Sprintf("Node %s has been NotReady since %s. Services send no traffic to its pods, regardless of their state.", c.Node.Name, since)
 		f.Headline = fmt.Sprintf("node %s has been NotReady since %s", check.Cut(c.Node.Name, 30), since)
-		f.Figures = []report.Figure{{Name: "message", Text: check.Cut(cond.Message, 200)}}
+		f.Figures = []report.Figure{report.FigureMessage.Row(check.Cut(cond.Message, 200))}
 		f.Remedies[0].Summary = "Find out why the node is NotReady. The pod is healthy and becomes Ready when the node does."
 	}
 	if !begun {

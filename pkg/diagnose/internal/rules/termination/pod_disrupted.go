@@ -51,7 +51,7 @@ func endedByStatus(c *facts.Pod) []report.Finding {
 		if owner := metav1.GetControllerOfNoCopy(c.Object); owner != nil {
 			remedy.Summary += fmt.Sprintf(" %s %s creates a replacement, so delete this leftover pod.", owner.Kind, owner.Name)
 			remedy.Steps = change.Delete(change.Pod(c.Object.Namespace, c.Object.Name))
-			remedy.Caution = "Deleting the pod also deletes its status and logs."
+			remedy.Warn(report.CautionDataLoss, "Deleting the pod also deletes its status and logs.")
 		} else if !facts.IsStatic(c.Object) {
 			remedy = c.Remake(remedy.Summary + " No controller recreates it.")
 		}

@@ -35,7 +35,7 @@ func podNotGone(c *facts.Pod) []report.Finding {
 	f.Figures = []report.Figure{{Name: "overdue", Text: fmt.Sprintf("deletion was due at %s, %s ago", c.Clocks([]time.Time{since.Time}), late)}}
 	name := check.Cut(c.Object.Spec.NodeName, 40)
 	pod := change.Pod(c.Object.Namespace, c.Object.Name)
-	force := report.Remedy{Steps: change.Delete(pod).Flags("--force", "--grace-period=0"), Caution: "If the machine is still running, the old containers keep running alongside the replacement pod."}
+	force := report.Remedy{Steps: change.Delete(pod).Flags("--force", "--grace-period=0"), Cautions: report.Warn(report.CautionDataLoss, "If the machine is still running, the old containers keep running alongside the replacement pod.")}
 	switch {
 	case nodeGone(c):
 		f.Reason = "NodeDeleted"
@@ -54,7 +54,7 @@ func podNotGone(c *facts.Pod) []report.Finding {
 		if owner := facts.FinalizerOwner(c.Object.Finalizers[0]); owner != "" {
 			see = fmt.Sprintf("Check the status and logs of %s, which owns the finalizer. If it is permanently gone, remove the finalizer:", owner)
 		}
-		f.Remedies = []report.Remedy{{Summary: see, Steps: change.RemoveFinalizers(pod), Caution: "This skips the cleanup that the finalizers protect."}}
+		f.Remedies = []report.Remedy{{Summary: see, Steps: change.RemoveFinalizers(pod), Cautions: report.Warn(report.CautionSideEffect, "This skips the cleanup that the finalizers protect.")}}
 		f.Reason, f.Key, f.ShortFix = "Finalizer", c.Object.Finalizers[0], "check the finalizer"
 	case nodeBack(c) > 0 && nodeBack(c) < returns:
 		f.Reason, f.ShortFix = "NodeRecovering", "wait"
@@ -142,7 +142,7 @@ func kubeletKeeps(c *facts.Pod, f *report.Finding) {
 	}
 	if words != "" {
 		f.Headline = check.Cut(facts.CauseIn(words), check.LongestHeadline)
-		f.Figures = append([]report.Figure{{Name: "message", Text: check.Clip(facts.CauseIn(words))}}, f.Figures...)
+		f.Figures = append([]report.Figure{report.FigureMessage.Row(check.Clip(facts.CauseIn(words)))}, f.Figures...)
 		f.Remedies = []report.Remedy{{Summary: "Fix the error that the kubelet reports on the node. The kubelet retries automatically.", Steps: c.ReadKubeletLog()}}
 		if cause, known := c.Recognize(words, teardownErrors, facts.NetworkErrors, facts.RuntimeErrors); known {
 			cause.Describe(f)

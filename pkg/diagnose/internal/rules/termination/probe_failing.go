@@ -99,11 +99,11 @@ func failing(c *facts.Pod, k facts.Container, reason report.Reason, probe *corev
 			if len(f.Figures) > 1 {
 				fix = "Raise the probe's timeoutSeconds, and raise limits.cpu if the container is throttled. Check the log for other causes of slowness."
 			}
-			f.Figures = append(f.Figures, report.Figure{Name: "timeout", Text: check.Plural(int64(timeout), "second")})
+			f.Figures = append(f.Figures, report.FigureTimeout.Row(check.Plural(int64(timeout), "second")))
 			f.Because = append(f.Because, c.PodField(fmt.Sprintf("%s.%sProbe.timeoutSeconds", k.Field("spec"), name), fmt.Sprint(timeout), "how long the probe waits for a response"))
 		}
 		const longest = 200
-		f.Figures = append(f.Figures, report.Figure{Name: "message", Text: check.CutInside(p.Failed.Message, longest)})
+		f.Figures = append(f.Figures, report.FigureMessage.Row(check.CutInside(p.Failed.Message, longest)))
 	}
 	if often := usually(k, atProbe); often != "" {
 		fix += " " + often

@@ -62,7 +62,7 @@ func programEnded(c *facts.Pod) []report.Finding {
 			f.State = "ended"
 		}
 		if end.Message != "" {
-			f.Figures = []report.Figure{{Name: "message", Text: check.Clip(lastLine(end.Message))}}
+			f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(lastLine(end.Message)))}
 		}
 		f.Figures = append(f.Figures, exits.Figures(c, k, "exited", "")...)
 		if quits {

@@ -43,7 +43,7 @@ func programLackedMemory(c *facts.Pod) []report.Finding {
 			continue
 		}
 		said.Describe(&f)
-		f.Figures = append([]report.Figure{{Name: "message", Text: check.Clip(said.line)}}, f.Figures...)
+		f.Figures = append([]report.Figure{report.FigureMessage.Row(check.Clip(said.line))}, f.Figures...)
 		fixExhausted(c, k, said, &f)
 		out = append(out, f)
 	}
@@ -53,7 +53,7 @@ func programLackedMemory(c *facts.Pod) []report.Finding {
 // fixExhausted computes the size that the exhausted resource needs, or else gives the signature's general advice.
 func fixExhausted(c *facts.Pod, k facts.Container, said complaint, f *report.Finding) {
 	if a, ok := memsize.Exhausted(profile.Of(c, k), said.log, program.Reason(said.Reason)); ok {
-		f.Figures = slices.Insert(f.Figures, 1, report.Figure{Name: "cause", Text: a.Cause})
+		f.Figures = slices.Insert(f.Figures, 1, report.FigureCause.Row(a.Cause))
 		f.Because, f.Arithmetic, f.Remedies = append(f.Because, a.Because...), a.Arithmetic, []report.Remedy{a.Remedy}
 		return
 	}

@@ -28,7 +28,9 @@
   headline: the server knows another machine by this node's name
   fix: If the machine was reinstalled, delete the Secret with its old password. Otherwise rename the node.
   shortFix: reset the node password
-  caution: Any machine with the cluster token can then register under this name.
+  caution:
+    kind: SideEffect
+    text: Any machine with the cluster token can then register under this name.
   step: DeleteNodePassword
   examples:
     - Node password rejected, duplicate hostname or contents of '/etc/rancher/node/password' may not match

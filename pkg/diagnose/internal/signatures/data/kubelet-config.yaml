@@ -22,7 +22,9 @@
   key: $1
   headline: the alpha option $1 needs a feature gate
   fix: Remove the option from cpuManagerPolicyOptions, or enable the CPUManagerPolicyAlphaOptions feature gate.
-  caution: Alpha options can change or be removed in any release.
+  caution:
+    kind: SideEffect
+    text: Alpha options can change or be removed in any release.
   values:
     patch: 'featureGates: {CPUManagerPolicyAlphaOptions: true}'
   examples:
@@ -50,7 +52,9 @@
   key: $1
   headline: the alpha option $1 needs a feature gate
   fix: Remove the option from topologyManagerPolicyOptions, or enable the TopologyManagerPolicyAlphaOptions feature gate.
-  caution: Alpha options can change or be removed in any release.
+  caution:
+    kind: SideEffect
+    text: Alpha options can change or be removed in any release.
   values:
     patch: 'featureGates: {TopologyManagerPolicyAlphaOptions: true}'
   examples:
@@ -120,7 +124,9 @@
   pattern: 'unable to determine reserved CPU|static policy requires .*greater than zero'
   headline: the static CPU Manager policy needs reserved CPU, but none is set
   fix: Set reservedSystemCPUs or kubeReserved.cpu. The static policy needs at least one reserved CPU.
-  caution: On a node with SMT, reserve whole cores.
+  caution:
+    kind: Precondition
+    text: On a node with SMT, reserve whole cores.
   values:
     patch: 'reservedSystemCPUs: "0"'
   examples:
@@ -303,7 +309,9 @@
   pattern: host using cgroup v1
   headline: this kubelet version does not start on cgroup v1
   fix: Migrate the node to cgroup v2. Until then, failCgroupV1=false lets the kubelet start.
-  caution: A future release removes cgroup v1 support.
+  caution:
+    kind: SideEffect
+    text: A future release removes cgroup v1 support.
   values:
     patch: 'failCgroupV1: false'
   examples:
