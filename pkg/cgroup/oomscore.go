@@ -22,6 +22,9 @@ const (
 	maxBurstableOOMScoreAdj = 999
 )
 
+// sidecarScoreCappedSince is the first kubelet minor version in which a sidecar's value does not only follow its own request.
+const sidecarScoreCappedSince = 32
+
 // OOMScoreAdj computes the oom_score_adj that the kubelet has the container's
 // processes started with, and the computation (kubelet 1.34–1.38,
 // qos.GetContainerOOMScoreAdjust with the gate PodLevelResources on; the share
@@ -50,7 +53,7 @@ func OOMScoreAdj(pod *corev1.Pod, container string, memoryCapacity int64, minor 
 	own := c.Resources.Requests.Memory().Value()
 	rest := unassignedPodRequest(pod)
 	score, text := burstableOOMScore(own, rest, memoryCapacity)
-	if least, ok := leastAppRequest(pod); ok && isSidecar(pod, c) {
+	if least, ok := leastAppRequest(pod); ok && isSidecar(pod, c) && (minor == 0 || minor >= sidecarScoreCappedSince) {
 		// A sidecar never dies before the app container with the smallest request.
 		app, appText := burstableOOMScore(least, rest, memoryCapacity)
 		if app < score {

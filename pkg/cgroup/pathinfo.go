@@ -2,6 +2,7 @@ package cgroup
 
 import (
 	"path"
+	"regexp"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -25,7 +26,7 @@ type PathInfo struct {
 	Level       Level
 	PodUID      string             // at Pod and Container
 	ContainerID string             // at Container; it may be the pod's sandbox
-	QOS         corev1.PodQOSClass // at QOS, Pod and Container, from the path
+	QOS         corev1.PodQOSClass // at QOS, Pod and Container; "" if a relative path does not show it
 	// Nested is the path below the group of Level, without a leading "/": crun's
 	// "container", "init.scope", groups that the application made. At Other it is
 	// empty.
@@ -39,6 +40,8 @@ type PathInfo struct {
 // ParsePath classifies the path of a group as the node's own tree, the kernel
 // log or /proc/PID/cgroup gives it. Paths of the latter two may begin with a
 // prefix of the host (kind) or with "/../"; all before kubepods is ignored.
+// A reader in its own cgroup namespace sees paths relative to its container,
+// which lack kubepods and, for pods of its own QoS class, that level too.
 // Where kubepods occurs twice, a node that runs in a pod of another, the outer
 // one counts, and Nested may be parsed again for the inner.
 func ParsePath(p string) PathInfo {
@@ -56,6 +59,12 @@ func ParsePath(p string) PathInfo {
 			elements = append(strings.Split(strings.TrimPrefix(place, "/"), "/"), elements[i+1:]...)
 			break
 		}
+	}
+	qosKnown := true
+	if strings.HasPrefix(p, "/../") && !info.Stray {
+		var ancestors []string
+		ancestors, qosKnown = omittedAncestors(elements)
+		elements = append(ancestors, elements...)
 	}
 	for len(elements) > 0 && !isKubepodsDir(elements[0]) {
 		elements = elements[1:]
@@ -89,8 +98,37 @@ func ParsePath(p string) PathInfo {
 			}
 		}
 	}
+	if !qosKnown {
+		info.QOS = ""
+	}
 	info.Nested = path.Join(elements...)
 	return info
+}
+
+var sliceBelowKubepods = regexp.MustCompile(`^((?:.+-)?kubepods)(-burstable|-besteffort)?(-pod[^-]+)?\.slice$`)
+
+// omittedAncestors returns the directories from kubepods down that a relative path leaves out, or none if the path does not start
+// below kubepods. A systemd slice is named after all its ancestors. A cgroupfs pod directory is not, so its QoS class is unknown.
+func omittedAncestors(elements []string) (ancestors []string, qosKnown bool) {
+	first := elements[0]
+	if match := sliceBelowKubepods.FindStringSubmatch(first); match != nil && !isKubepodsDir(first) {
+		kubepods, qos, pod := match[1], match[2], match[3]
+		if qos != "" && pod != "" {
+			return []string{kubepods + sliceSuffix, kubepods + qos + sliceSuffix}, true
+		}
+		return []string{kubepods + sliceSuffix}, true
+	}
+	if first == qosName(corev1.PodQOSBurstable) || first == qosName(corev1.PodQOSBestEffort) {
+		return []string{kubepodsName}, true
+	}
+	_, isPod := ParsePodDir(first)
+	if !isPod && len(elements) > 1 { // a static pod may have a UID of any form
+		_, _, isPod = ParseContainerDir(elements[1])
+	}
+	if isPod && strings.HasPrefix(first, "pod") {
+		return []string{kubepodsName}, false
+	}
+	return nil, true
 }
 
 // kubepodsDir is the name of the node allocatable root's directory: "kubepods",

@@ -149,3 +149,33 @@ func FuzzParsePath(f *testing.F) {
 		}
 	})
 }
+
+// A reader in its own cgroup namespace sees the paths of /proc/PID/cgroup relative to its container.
+func TestParseRelativePath(t *testing.T) {
+	const uid, escaped = "373b75e3-76be-4a52-ab92-e959b498b032", "373b75e3_76be_4a52_ab92_e959b498b032"
+	id := strings.Repeat("a4", 32)
+	container := func(qos corev1.PodQOSClass, nested string) PathInfo {
+		return PathInfo{Level: Container, PodUID: uid, ContainerID: id, QOS: qos, Nested: nested}
+	}
+	burstable := "kubepods-burstable-pod" + escaped + ".slice/"
+	for path, want := range map[string]PathInfo{
+		"/../../burstable/pod" + uid + "/" + id:                                                  container(corev1.PodQOSBurstable, ""),
+		"/../../../besteffort/pod" + uid + "/crio-" + id:                                         container(corev1.PodQOSBestEffort, ""),
+		"/../../pod" + uid + "/" + id:                                                            container("", ""),
+		"/../../pod" + uid + "/" + id + "/kubepods/pod1/" + id:                                   container("", "kubepods/pod1/"+id),
+		"/../../podstatic/" + id:                                                                 {Level: Container, PodUID: "static", ContainerID: id},
+		"/../../" + burstable + "cri-containerd-" + id + ".scope":                                container(corev1.PodQOSBurstable, ""),
+		"/../../kubelet-" + burstable + "docker-" + id + ".scope":                                container(corev1.PodQOSBurstable, ""),
+		"/../../../../kubepods-burstable.slice/" + burstable + "crio-" + id + ".scope/container": container(corev1.PodQOSBurstable, "container"),
+		"/../../../kubepods-pod" + escaped + ".slice/cri-containerd-" + id + ".scope":            container(corev1.PodQOSGuaranteed, ""),
+		"/../../" + burstable + "crio-conmon-" + id + ".scope":                                   {Level: Pod, PodUID: uid, QOS: corev1.PodQOSBurstable, Nested: "crio-conmon-" + id + ".scope"},
+		"/../../../../system.slice/docker-" + id + ".scope":                                      {Level: Other},
+		"/../../../../podruntime/kubelet":                                                        {Level: Other},
+		"/../../../..":                                                                           {Level: Other},
+		"/burstable/pod" + uid + "/" + id:                                                        {Level: Other},
+	} {
+		if got := ParsePath(path); got != want {
+			t.Errorf("%s: %+v, want %+v", path, got, want)
+		}
+	}
+}

@@ -36,6 +36,16 @@ func (n *Node) Drain(summary, caution string) report.Remedy {
 	return report.Remedy{Summary: summary, Steps: change.Kubectl(change.Deletes, "", append([]string{"drain", n.Name}, plan.Flags...)...), Cautions: cautions}
 }
 
+// KubeletMinor is the kubelet's own minor version, unlike Rules.Minor, which is the nearest one that can be replayed.
+func (n *Node) KubeletMinor() int {
+	if n.Object != nil {
+		if minor := drain.MinorOf(n.Object.Status.NodeInfo.KubeletVersion); minor > 0 {
+			return int(min(minor, 1000))
+		}
+	}
+	return n.Rules.Minor
+}
+
 // ServerMinor is the minor version of the API server, 0 where it is not known.
 func (n *Node) ServerMinor() uint {
 	if n.Snap == nil {

@@ -344,5 +344,5 @@ func (c *Pod) OOMScoreAdj(name string) (int, string, error) {
 	if c.Node.Object == nil {
 		return 0, "", ErrNoNode
 	}
-	return cgroup.OOMScoreAdj(c.Object, name, c.Node.Object.Status.Capacity.Memory().Value(), c.Rules.Minor)
+	return cgroup.OOMScoreAdj(c.Object, name, c.Node.Object.Status.Capacity.Memory().Value(), c.KubeletMinor())
 }

@@ -211,7 +211,7 @@ func mayHaveEnded(c *facts.Pod, kill kernlog.Kill, k facts.Container, end *corev
 		return false
 	}
 	capacity := c.Node.Object.Status.Capacity.Memory().Value()
-	adj, _, err := cgroup.OOMScoreAdj(c.Object, k.Name, capacity, c.Rules.Minor)
+	adj, _, err := cgroup.OOMScoreAdj(c.Object, k.Name, capacity, c.KubeletMinor())
 	return err == nil && adj == kill.Victims[0].OOMScoreAdj
 }
 

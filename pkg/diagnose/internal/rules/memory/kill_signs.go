@@ -40,7 +40,7 @@ func signsOf(pod *corev1.Pod, n *facts.Node, k facts.Container, kill kernlog.Kil
 	}
 	victim := kill.Victims[0]
 	if victim.HasOOMScoreAdj && n.Object != nil {
-		adj, _, err := cgroup.OOMScoreAdj(pod, k.Name, n.Object.Status.Capacity.Memory().Value(), n.Rules.Minor)
+		adj, _, err := cgroup.OOMScoreAdj(pod, k.Name, n.Object.Status.Capacity.Memory().Value(), n.KubeletMinor())
 		switch {
 		case err != nil || adj == victim.OOMScoreAdj && (adj <= 2 || adj >= 1000):
 		case adj == victim.OOMScoreAdj:

@@ -79,7 +79,7 @@ func containerOfKill(c *facts.Pod, id string, kill kernlog.Kill) string {
 	capacity := c.Node.Object.Status.Capacity.Memory().Value()
 	match := ""
 	for _, k := range all {
-		adj, _, err := cgroup.OOMScoreAdj(c.Object, k.Name, capacity, c.Rules.Minor)
+		adj, _, err := cgroup.OOMScoreAdj(c.Object, k.Name, capacity, c.KubeletMinor())
 		if err != nil || adj != kill.Victims[0].OOMScoreAdj {
 			continue
 		}

@@ -2,9 +2,9 @@ package placement
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc/cpuset"
+	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -17,7 +17,7 @@ func (n *nodeView) servicesOn(set cpuset.Set) []report.Figure {
 	first, others, known := "", 0, false
 	for _, p := range processes {
 		allowed, err := cpuset.Parse(p.CPUsAllowed)
-		if err != nil || p.CPUsAllowed == "" || !p.HasMemory || p.Cgroup == "" || strings.Contains(p.Cgroup, "kubepods") {
+		if err != nil || p.CPUsAllowed == "" || !p.HasMemory || p.Cgroup == "" || cgroup.ParsePath(p.Cgroup).PodUID != "" {
 			continue
 		}
 		known = true
