@@ -5,6 +5,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/exits"
@@ -42,14 +43,10 @@ func sizingOf(c *facts.Pod, k facts.Container) (sizing, bool) {
 		}
 	}
 	floor, known := reserved(p, s.limit, s.peak.Bytes)
-	if stat, err := g.MemoryStat(); err == nil {
-		active, _ := stat.Get("active_file")
-		inactive, _ := stat.InactiveFile()
-		reread, _ := stat.Get("workingset_refault_file")
-		// A lower limit must still hold the files in use.
-		floor, known = max(floor, memsize.RoundUp(saturated(s.peak.Bytes, active))), known && reread < s.limit/memcg.PageSize/10
-		s.cached = saturated(active, inactive) > s.peak.Bytes/2
-	}
+	files, counted := filesInUse(g, p.Processes, s.limit)
+	s.cached = files > s.peak.Bytes/2
+	// Page cache has no peak of its own, and a limit below the files in use thrashes instead of killing, so they count twice.
+	floor, known = max(floor, memsize.RoundUp(saturated(s.peak.Bytes, saturated(files, files)))), known && counted
 	t, sampled := memcg.TrendOf(c, k)
 	enough := max(memsize.WithHeadroom(s.peak.Bytes), floor, 32*memsize.Mi)
 	// A run that follows a failure may not have reached what ended the last one.
@@ -60,6 +57,24 @@ func sizingOf(c *facts.Pod, k facts.Container) (sizing, bool) {
 	return s, true
 }
 
+// filesInUse is the page cache that a lower limit must still hold: all of it, because hot pages stay on the inactive list while
+// they are mapped, and under the multi-generational LRU. It is false if that is unknown, or if the cache already does not fit.
+func filesInUse(g cgroup.Group, processes []profile.Process, limit uint64) (uint64, bool) {
+	stat, err := g.MemoryStat()
+	file, known := stat.File()
+	if err != nil || !known {
+		return 0, false
+	}
+	shmem, _ := stat.Shmem() // part of the peak
+	files := file - min(file, shmem)
+	for _, p := range processes { // pages that another cgroup read first are charged to this one after a move to another node
+		files = max(files, p.File)
+	}
+	reread, _ := stat.Get("workingset_refault_file")
+	rereadBefore59, _ := stat.Get("workingset_refault")
+	return files, max(reread, rereadBefore59) < limit/memcg.PageSize/10
+}
+
 // reserved is the limit that a program's own settings need, although it may not have used that much yet. It is unknown where they
 // were not seen, or would shrink with the limit.
 func reserved(p *profile.Profile, limit, peak uint64) (uint64, bool) {
@@ -67,7 +82,7 @@ func reserved(p *profile.Profile, limit, peak uint64) (uint64, bool) {
 	if len(exits.MemoryVolumes(p.Pod)) > 0 || name == program.PostgreSQL {
 		return 0, false
 	}
-	if heap, ok := p.Heap(limit); ok {
+	if heap, ok := p.Heap(limit); ok || name == program.JVM {
 		return max(memsize.WithHeadroom(heap.Bytes), memsize.RoundUp(heap.Bytes+32*memsize.Mi)), heap.Percent == 0 && heap.Flag != nil
 	}
 	floor := uint64(0)
