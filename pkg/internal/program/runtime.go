@@ -29,8 +29,9 @@ const (
 type Role string
 
 const (
-	HeapMax            Role = "HeapMax"     // bytes; overrides HeapPercent, except in Node.js
-	HeapPercent        Role = "HeapPercent" // of the memory that the runtime sees
+	HeapMax            Role = "HeapMax"      // bytes; overrides HeapPercent, except in Node.js
+	HeapPercent        Role = "HeapPercent"  // of the memory that the runtime sees
+	HeapFraction       Role = "HeapFraction" // one part in so many; HeapPercent overrides it
 	SmallHeapPercent   Role = "SmallHeapPercent"
 	HeapInitial        Role = "HeapInitial"
 	HeapInitialPercent Role = "HeapInitialPercent"

@@ -9,7 +9,7 @@ const (
 	JVMHeapSettingsInvalid Reason = "JVMHeapSettingsInvalid"
 	JVMCannotReserveMemory Reason = "JVMCannotReserveMemory"
 	JVMStarted             Reason = "JVMStarted"         // seconds, if the framework logs them
-	JVMOptionsPickedUp     Reason = "JVMOptionsPickedUp" // heapKiB, heapMiB, heapGiB or heapPercent
+	JVMOptionsPickedUp     Reason = "JVMOptionsPickedUp" // heapKiB, heapMiB, heapGiB, heapPercent or heapFraction
 	NodeJSHeapFull         Reason = "NodeJSHeapFull"
 	NodeJSLastGC           Reason = "NodeJSLastGC" // usedMiB, totalMiB: the heap after the last collection before a crash
 	GoOutOfMemory          Reason = "GoOutOfMemory"
@@ -62,7 +62,7 @@ var Signatures = []Signature{
 		has("insufficient memory for the Java Runtime", "Could not reserve enough space for"), ``},
 	{JVMStarted, JVM, "Started application", has("JVM running for", "process running for"), `Started \S+ in [\d.]+ seconds \((?:JVM|process) running for (?P<seconds>\d+(?:\.\d+)?)`},
 	{JVMOptionsPickedUp, JVM, "Picked up JAVA_TOOL_OPTIONS", has("Picked up JAVA_TOOL_OPTIONS", "Picked up _JAVA_OPTIONS", "Picked up JDK_JAVA_OPTIONS"),
-		`_OPTIONS:(?:.* -Xmx(?:(?P<heapKiB>\d+)[kK]|(?P<heapMiB>\d+)[mM]|(?P<heapGiB>\d+)[gG])\b|.* -XX:MaxRAMPercentage=(?P<heapPercent>\d+(?:\.\d+)?))?`},
+		`_OPTIONS:(?:.* -Xmx(?:(?P<heapKiB>\d+)[kK]|(?P<heapMiB>\d+)[mM]|(?P<heapGiB>\d+)[gG])\b|.* -XX:MaxRAMPercentage=(?P<heapPercent>\d+(?:\.\d+)?)|.* -XX:MaxRAMFraction=(?P<heapFraction>\d+))?`},
 
 	{NodeJSHeapFull, NodeJS, "FATAL ERROR: JavaScript heap out of memory", has("JavaScript heap out of memory", "Fatal JavaScript out of memory", "Fatal javascript OOM in", "ERR_WORKER_OUT_OF_MEMORY"), ``},
 	{NodeJSLastGC, NodeJS, "Last few GCs", has("ms: Mark-", "ms: Scavenge"), `-> (?P<usedMiB>\d+(?:\.\d+)?) \((?P<totalMiB>\d+(?:\.\d+)?)\) MB`},

@@ -48,6 +48,7 @@ var Runtimes = []Runtime{
 			{Name: "-Xmx", Role: HeapMax, Form: Joined, Unit: 1},
 			{Name: "-XX:MaxHeapSize", Role: HeapMax, Form: Assigned, Unit: 1},
 			{Name: "-XX:MaxRAMPercentage", Role: HeapPercent, Form: Assigned},
+			{Name: "-XX:MaxRAMFraction", Role: HeapFraction, Form: Assigned},
 			{Name: "-XX:MinRAMPercentage", Role: SmallHeapPercent, Form: Assigned},
 			{Name: "-Xms", Role: HeapInitial, Form: Joined, Unit: 1},
 			{Name: "-XX:InitialHeapSize", Role: HeapInitial, Form: Assigned, Unit: 1},

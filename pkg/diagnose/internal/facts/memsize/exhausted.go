@@ -57,10 +57,12 @@ type ceiling struct {
 	assumed, hidden bool
 	// overridden: the image seems to override the variable that sets it.
 	overridden bool
+	// unread: the pod spec has variables that may set it, and usage does not show its size.
+	unread bool
 }
 
 func ceilingOf(p *profile.Profile, log profile.Log, limit uint64) ceiling {
-	heap, known := p.Heap(limit)
+	heap, known := p.ConfiguredHeap(limit)
 	h := ceiling{Heap: heap}
 	peak, measured := peakOf(p)
 	if known && heap.Flag != nil {
@@ -74,11 +76,12 @@ func ceilingOf(p *profile.Profile, log profile.Log, limit uint64) ceiling {
 		return h
 	}
 	if known {
-		h.text, h.assumed = Text(heap.Bytes)+" by default", !p.CommandLineRead && !measured
+		h.text, h.assumed = Text(heap.Bytes)+" by default", !measured
+		h.unread = p.UnreadOptions() && peak.Bytes < heap.Bytes/4*3
 		if measured {
 			h.because = peak.Because
 		}
-		if used := peak.Bytes / 4 * 3; !p.CommandLineRead && used > heap.Bytes+32*Mi {
+		if used := peak.Bytes / 4 * 3; used > heap.Bytes+32*Mi {
 			h.Bytes, h.text = used, "about "+Text(used)+", judging by peak usage"
 		}
 		return h
@@ -103,6 +106,9 @@ func heapFull(p *profile.Profile, log profile.Log, limit uint64) (Advice, bool) 
 	runtime, now := p.Runtime.Name, ceilingOf(p, log, limit)
 	if now.Bytes == 0 || limit == 0 && now.Flag == nil { // without a limit, the default depends on the node
 		return Advice{}, false
+	}
+	if now.unread {
+		return Advice{Cause: "The heap's ceiling is unknown: variables from a ConfigMap or Secret may set it", Because: now.because, Remedy: FindHeap(p)}, true
 	}
 	a := Advice{Cause: "The heap is capped at " + now.text, Because: now.because}
 	heap, raised := HeapFor(runtime, limit), uint64(0)
@@ -141,6 +147,24 @@ func heapFull(p *profile.Profile, log profile.Log, limit uint64) (Advice, bool) 
 	}
 	a.Remedy = Warn(a.Remedy, "If the larger heap fills too, look for a leak in a heap dump.")
 	return a, true
+}
+
+// FindHeap shows the variables that size a runtime's heap, as the container has them.
+func FindHeap(p *profile.Profile) report.Remedy {
+	pod := p.Pod.Object
+	command := []string{"exec", pod.Name, "-c", p.Container.Name, "--", "printenv"}
+	for _, o := range p.Runtime.Options {
+		command = append(command, o.Name)
+	}
+	for _, s := range p.Runtime.Settings {
+		if s.Form == program.Variable && (s.Role == program.HeapMax || s.Role == program.HeapPercent) && !s.Script {
+			command = append(command, s.Name)
+		}
+	}
+	return report.Remedy{
+		Summary: "Find the heap option in the container's environment, and size the heap and limits.memory together.",
+		Steps:   change.Inspect(pod.Namespace, command...),
+	}
 }
 
 // jvmPool raises the cap of a pool outside the JVM's heap, and the limit by as much.

@@ -183,7 +183,7 @@ func SetHeap(p *profile.Profile, now profile.Heap, heap uint64) Edit {
 }
 
 func heapRoles() []program.Role {
-	return []program.Role{program.HeapMax, program.HeapPercent, program.SmallHeapPercent, program.HeapInitialPercent}
+	return []program.Role{program.HeapMax, program.HeapPercent, program.HeapFraction, program.SmallHeapPercent, program.HeapInitialPercent}
 }
 
 // Remedy makes the edit, and sets the container's memory limit too unless limit is 0. goal is a sentence that says what for.

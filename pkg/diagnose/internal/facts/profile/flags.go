@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/internal/program"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -64,17 +66,50 @@ type Heap struct {
 	Bytes uint64
 	// Percent is its share of the limit if it follows the limit, else 0.
 	Percent float64
-	// Flag sets it. It is nil for the runtime's default, which is only an assumption unless CommandLineRead.
+	// Flag sets it. It is nil for the runtime's default, which is always an assumption: the image's ENV, envFrom and option files are
+	// not visible. No fix may pin such a size.
 	Flag *Flag
 }
 
-// Heap is the ceiling under a memory limit, 0 for none. It is false if neither a flag nor a documented default determines it.
+// Heap is the ceiling under a memory limit, 0 for none. It is false unless a flag determines it, or a documented default that
+// the resident size does not contradict.
 func (p *Profile) Heap(limit uint64) (Heap, bool) {
+	h, ok := p.ConfiguredHeap(limit)
+	const usualOffHeap = 256 << 20
+	if ok && h.Flag == nil && p.Resident() > h.Bytes+max(usualOffHeap, h.Bytes/2) {
+		return Heap{}, false
+	}
+	return h, ok
+}
+
+// Resident is the most anonymous memory that a process of the runtime was seen to hold, now or at the last OOM kill.
+func (p *Profile) Resident() (most uint64) {
+	kill, _ := p.LastKill()
+	for _, process := range slices.Concat(p.Processes, kill.Processes) {
+		if process.Runtime == p.Runtime.Name {
+			most = max(most, process.Private())
+		}
+	}
+	return most
+}
+
+// UnreadOptions reports whether the pod spec takes variables that may hold the runtime's flags from a ConfigMap or Secret.
+func (p *Profile) UnreadOptions() bool {
+	return len(p.Container.EnvFrom) > 0 || slices.ContainsFunc(p.Container.Env, func(e corev1.EnvVar) bool {
+		return e.ValueFrom != nil && program.HoldsOptions(e.Name)
+	})
+}
+
+// ConfiguredHeap is the ceiling by the flags that were seen, or else the runtime's default, whatever the program holds.
+func (p *Profile) ConfiguredHeap(limit uint64) (Heap, bool) {
 	percent, relative := p.Flag(program.HeapPercent)
 	if f, ok := p.Flag(program.HeapMax); ok && f.Bytes > 0 && !(relative && p.Runtime.Name == program.NodeJS) {
 		return Heap{Bytes: f.Bytes, Flag: &f}, true
 	}
 	h := Heap{Percent: p.Runtime.HeapPercent}
+	if f, ok := p.Flag(program.HeapFraction); ok && f.Number >= 1 {
+		h = Heap{Percent: 100 / f.Number, Flag: &f}
+	}
 	if percent.Number > 0 && percent.Number <= 100 {
 		h = Heap{Percent: percent.Number, Flag: &percent}
 	}
@@ -202,7 +237,7 @@ func (p *Profile) loggedFlags() []Flag {
 	if p.Runtime.Name != program.JVM {
 		return nil
 	}
-	forms := map[string]string{"heapKiB": "-Xmx%sk", "heapMiB": "-Xmx%sm", "heapGiB": "-Xmx%sg", "heapPercent": "-XX:MaxRAMPercentage=%s"}
+	forms := map[string]string{"heapKiB": "-Xmx%sk", "heapMiB": "-Xmx%sm", "heapGiB": "-Xmx%sg", "heapPercent": "-XX:MaxRAMPercentage=%s", "heapFraction": "-XX:MaxRAMFraction=%s"}
 	for _, log := range []Log{p.CurrentLog(), p.LastLog()} {
 		m, _ := log.Find(program.JVMOptionsPickedUp)
 		for _, name := range slices.Sorted(maps.Keys(m.Numbers)) {

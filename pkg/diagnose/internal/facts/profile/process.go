@@ -39,6 +39,14 @@ type Process struct {
 	dir         string // in the node's files
 }
 
+// Private is its memory without the files and shared memory that it maps.
+func (p Process) Private() uint64 {
+	if p.HasParts {
+		return p.Anon
+	}
+	return p.RSS
+}
+
 func largestFirst(list []Process) []Process {
 	slices.SortStableFunc(list, func(a, b Process) int { return cmp.Compare(b.RSS, a.RSS) })
 	return list

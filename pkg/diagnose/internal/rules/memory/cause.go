@@ -55,7 +55,7 @@ var (
 	sharedCauses  = []func(full) (cause, bool){kernelMemory, memoryVolume}
 	programCauses = []func(full) (cause, bool){
 		sharedBuffers, cacheTooLarge, forkCopy, jvmIgnoresLimit, heapTooLarge, workersPerCPU,
-		unboundedCache, unboundedGrowth, offHeap, goIgnoresLimit, manyWorkers,
+		unboundedCache, unboundedGrowth, offHeap, heapNotSeen, goIgnoresLimit, manyWorkers,
 	}
 )
 

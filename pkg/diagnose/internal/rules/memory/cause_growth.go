@@ -69,7 +69,7 @@ func bounded(p *profile.Profile, limit uint64) (has, fits bool) {
 	}
 	name := p.Runtime.Name
 	server := len(p.Processes) > 0 && slices.Contains([]string{"memcached", "mysqld", "mariadbd", "mongod", "sqlservr", "varnishd", "cache-main"}, p.Processes[0].Name)
-	return server || name == program.Redis || name == program.PostgreSQL || name == program.NodeJS, false
+	return server || name == program.JVM || name == program.Redis || name == program.PostgreSQL || name == program.NodeJS, false
 }
 
 // growing reports a container that has not reached its limit, but will if it keeps growing as it has since its start.

@@ -65,14 +65,11 @@ func heapTooLarge(u full) (cause, bool) {
 // offHeap: the heap ceiling fits, so the rest of the runtime needs more than it was left.
 func offHeap(u full) (cause, bool) {
 	heap, known := u.Heap(u.limit)
-	if !u.killed || !known || heap.Bytes >= u.limit || heap.Flag == nil && !u.CommandLineRead || !u.heapFills() {
+	if !u.killed || !known || heap.Bytes >= u.limit || heap.Flag == nil || !u.heapFills() {
 		return cause{}, false
 	}
-	why := cause{reason: reasonOffHeap, shortFix: "raise the memory limit", inferred: true, because: u.Because}
-	by := "the default"
-	if heap.Flag != nil {
-		by, why.because = heap.Flag.String(), append(slices.Clip(why.because), heap.Flag.Evidence)
-	}
+	why := cause{reason: reasonOffHeap, shortFix: "raise the memory limit", inferred: true, because: append(slices.Clip(u.Because), heap.Flag.Evidence)}
+	by := heap.Flag.String()
 	if u.Runtime.Name == program.Go { // a soft limit, which live data exceed
 		raised := memsize.StepOn(u.Pod, u.limit)
 		why.reason, why.text = reasonLiveHeap, fmt.Sprintf("Usage exceeded %s, so it is live data, not garbage", by)
@@ -90,6 +87,23 @@ func offHeap(u full) (cause, bool) {
 		goal := fmt.Sprintf("Raise limits.memory to %s and keep the heap at %s.", memsize.Quantity(raised), memsize.Text(heap.Bytes))
 		why.remedies = []report.Remedy{memsize.SetHeap(u.Profile, heap, heap.Bytes).Remedy(goal, raised)}
 	}
+	return why, true
+}
+
+// heapNotSeen: the command line has no heap flag, but the environment may. Only the limit is safe to change, as an override of an
+// assumed size could shrink the real heap.
+func heapNotSeen(u full) (cause, bool) {
+	byDefault, hasDefault := u.ConfiguredHeap(u.limit)
+	if !u.killed || !hasDefault || byDefault.Flag != nil || !u.CommandLineRead || !u.heapFills() {
+		return cause{}, false
+	}
+	why := cause{reason: reasonOffHeap, shortFix: "raise the memory limit", inferred: true, because: u.Because,
+		text: fmt.Sprintf("No heap option was seen; with the default heap of %s, off-heap memory filled the rest", memsize.Text(byDefault.Bytes))}
+	if _, plausible := u.Heap(u.limit); !plausible {
+		why.reason = ""
+		why.text = fmt.Sprintf("The heap's ceiling is unknown: %s held %s, so an option that was not seen may set it", u.name(), memsize.Text(u.Resident()))
+	}
+	why.remedies = append(u.raise(0, neverSeen), memsize.FindHeap(u.Profile))
 	return why, true
 }
 

@@ -14,14 +14,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// private is a process's memory without the files and shared memory that it maps.
-func private(p profile.Process) uint64 {
-	if p.HasParts {
-		return p.Anon
-	}
-	return p.RSS
-}
-
 // family are the processes named like the largest, largest first.
 func (u full) family() []profile.Process {
 	return slices.DeleteFunc(slices.Clone(u.processes), func(p profile.Process) bool {
@@ -36,8 +28,8 @@ func forkCopy(u full) (cause, bool) {
 	}
 	why := cause{reason: reasonForkCopy, shortFix: "raise the memory limit", inferred: !u.killed}
 	var need uint64
-	if all := u.family(); len(all) >= 2 && private(all[1]) > u.limit/20*11 {
-		size, copies := private(all[0]), uint64(len(profile.Pool(all)))
+	if all := u.family(); len(all) >= 2 && all[1].Private() > u.limit/20*11 {
+		size, copies := all[0].Private(), uint64(len(profile.Pool(all)))
 		need = min(size*copies, memsize.Step(u.limit))
 		why.text = fmt.Sprintf("%s forked with %s in use, and copy-on-write duplicated the pages that changed", u.name(), memsize.Text(size))
 		why.arithmetic = fmt.Sprintf("%d processes × %s + 25%% ≈ %s", copies, memsize.Text(size), memsize.Text(memsize.WithHeadroom(need)))
@@ -86,14 +78,14 @@ type pool struct {
 func (u full) pool() (pool, bool) {
 	w := pool{server: cmp.Or(u.Program, u.name())}
 	if all := u.family(); len(all) >= 3 {
-		w.workers, w.each, w.parent = uint64(len(all)-1), private(all[0]), private(all[len(all)-1])
+		w.workers, w.each, w.parent = uint64(len(all)-1), all[0].Private(), all[len(all)-1].Private()
 		if u.fill.kernel > u.fill.total/2 {
 			w.each += u.fill.kernel / uint64(len(all))
 		}
 		if uint64(len(profile.Pool(all)))*w.each < u.limit/2 || w.each > u.limit/5*3 {
 			return w, false // they are not what filled the limit, or only one of them did
 		}
-	} else if len(all) > 0 && private(all[0]) > u.limit/2 {
+	} else if len(all) > 0 && all[0].Private() > u.limit/2 {
 		return w, false
 	}
 	if w.flag, w.configured = u.Flag(program.Workers); w.flag.Number >= 1 {

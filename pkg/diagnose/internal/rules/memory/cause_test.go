@@ -124,6 +124,7 @@ func TestCauses(t *testing.T) {
 		"a variable that is in effect":             {leakAfterKill, all(java("java"), env("JAVA_TOOL_OPTIONS", "-Xss512k -Xmx180m")), killed, "HeapExceedsLimit critical proven", "JAVA_TOOL_OPTIONS, -Xss512k -Xmx112m"},
 		"a variable with redacted options is kept": {leakAfterKill, all(java("java"), env("JAVA_TOOL_OPTIONS", "-Xmx180m ...")), killed, "HeapExceedsLimit critical proven", "_JAVA_OPTIONS, -Xmx112m"},
 		"a heap that fits":                         {leakAfterKill, all(java("java -Xmx64m"), steady), killed, "OffHeap critical likely", "576Mi, 192Mi"},
+		"a default heap is never pinned":           {leakAfterKill, all(java("java"), steady), killed, "OffHeap critical likely", "768Mi, 192Mi"},
 		"Node.js with a flag in the image":         {leakAfterKill, runs(bundletest.Process{Name: "node", Command: "node --max-old-space-size=1024", AnonMiB: 100}), killed, "HeapExceedsLimit critical proven", "--max-old-space-size=112"},
 		"Node.js with a percentage":                {leakAfterKill, all(runs(bundletest.Process{Name: "node", Command: "node", AnonMiB: 100}), env("NODE_OPTIONS", "--max-old-space-size-percentage=98")), killed, "HeapExceedsLimit critical proven", "NODE_OPTIONS, --max-old-space-size=112"},
 		"Go without GOMEMLIMIT":                    {leakAfterKill, all(golang, steady), killed, "GoIgnoresLimit critical likely", "GOMEMLIMIT, 160MiB"},
