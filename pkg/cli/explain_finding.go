@@ -37,7 +37,7 @@ func newCmdExplainFinding(streams genericiooptions.IOStreams) *cobra.Command {
 			# List all codes
 			kubectl noderes explain finding`),
 		ValidArgsFunction: func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
-			return append(findingCodes(), reasonNames()...), cobra.ShellCompDirectiveNoFileComp
+			return append(findingCodes(), report.KubernetesReasons()...), cobra.ShellCompDirectiveNoFileComp
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
@@ -58,10 +58,10 @@ func explainFindings(streams genericiooptions.IOStreams, codes []string) error {
 		if _, known := report.Lookup(report.Code(code)); known {
 			page, ok = findings.Page(code)
 		}
-		entries := findingsBehind(word)
+		entries := report.Explaining(word)
 		if !ok && len(entries) == 0 {
 			err := fmt.Errorf("no finding has the code or reason %q", word)
-			if near := append(workload.Nearest(findingCodes(), code), workload.Nearest(reasonNames(), word)...); len(near) > 0 {
+			if near := append(workload.Nearest(findingCodes(), code), workload.Nearest(report.KubernetesReasons(), word)...); len(near) > 0 {
 				err = fmt.Errorf("%w; nearest: %s", err, strings.Join(near, ", "))
 			}
 			errs = append(errs, err)

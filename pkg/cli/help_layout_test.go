@@ -48,12 +48,12 @@ func TestHelpFits(t *testing.T) {
 }
 
 func TestEveryReasonHasCodes(t *testing.T) {
-	names := reasonNames()
-	if len(slices.Compact(slices.Clone(names))) != len(names) {
-		t.Errorf("a reason is listed twice: %v", names)
+	names := report.KubernetesReasons()
+	if !slices.Contains(names, "OOMKilled") {
+		t.Errorf("the reasons lack OOMKilled: %v", names)
 	}
 	for _, reason := range append(names, "CPU throttled", "Scale-down blocked", "Init:OOMKilled") {
-		entries := findingsBehind(reason)
+		entries := report.Explaining(reason)
 		if len(entries) == 0 || slices.ContainsFunc(entries, func(e report.Entry) bool { return e.Code == "" }) {
 			t.Errorf("%s: %v", reason, entries)
 		}

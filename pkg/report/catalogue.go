@@ -28,6 +28,12 @@ type Entry struct {
 	Role     Role
 	State    string
 	ShortFix string
+	// Traits are what the driver needs to know of the code.
+	Traits Traits
+	// Heading is the title on a screen, where that of the state does not fit.
+	Heading string
+	// Reasons are the Kubernetes reasons that the code can explain, separated by spaces.
+	Reasons string
 }
 
 // Catalogue lists every code that a rule can produce, causes before their

@@ -19,7 +19,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-var update = flag.Bool("update", false, "rewrite the index of the finding pages")
+var update = flag.Bool("update", false, "rewrite codes.go and the index of the finding pages")
 
 const (
 	findingsDir = "../../docs/findings"
@@ -85,25 +85,6 @@ func TestEveryCodeHasAState(t *testing.T) {
 		if state := e.Code.State(); state == "" || state == "stays" && e.Group != report.GroupShrinking {
 			t.Errorf("%s says %q", e.Code, state)
 		}
-	}
-}
-
-// TestCodeConstants keeps declared codes and catalogue the same.
-func TestCodeConstants(t *testing.T) {
-	var declared, entered []string
-	for name, code := range constants(t, "Code") {
-		declared = append(declared, code)
-		if _, ok := report.Lookup(report.Code(code)); !ok {
-			t.Errorf("constant %s = %q is not in the catalogue", name, code)
-		}
-	}
-	for _, code := range codes() {
-		entered = append(entered, string(code))
-	}
-	slices.Sort(declared)
-	slices.Sort(entered)
-	if diff := cmp.Diff(declared, entered); diff != "" {
-		t.Errorf("declared constants and catalogue differ (-declared +catalogue):\n%s", diff)
 	}
 }
 
@@ -252,14 +233,6 @@ func TestCheckPage(t *testing.T) {
 	}
 }
 
-func codes() []report.Code {
-	var out []report.Code
-	for _, e := range report.Catalogue() {
-		out = append(out, e.Code)
-	}
-	return out
-}
-
 // groupConstants are the groups in the order of their declaration.
 func groupConstants(t *testing.T) []report.Group {
 	t.Helper()
@@ -268,18 +241,10 @@ func groupConstants(t *testing.T) []report.Group {
 	return out
 }
 
-// constants are the declared constants of a type by name.
-func constants(t *testing.T, typ string) map[string]string {
-	t.Helper()
-	out := map[string]string{}
-	eachConstant(t, typ, func(name, value string) { out[name] = value })
-	return out
-}
-
-// eachConstant reads catalogue.go's string constants of a type.
+// eachConstant reads groups.go's string constants of a type.
 func eachConstant(t *testing.T, typ string, f func(name, value string)) {
 	t.Helper()
-	file, err := parser.ParseFile(token.NewFileSet(), "codes.go", nil, parser.SkipObjectResolution)
+	file, err := parser.ParseFile(token.NewFileSet(), "groups.go", nil, parser.SkipObjectResolution)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -312,7 +277,7 @@ func eachConstant(t *testing.T, typ string, f func(name, value string)) {
 		}
 	}
 	if !found {
-		t.Fatalf("codes.go declares no constant of type %s", typ)
+		t.Fatalf("groups.go declares no constant of type %s", typ)
 	}
 }
 

@@ -1,27 +1,10 @@
+// Code generated from the catalogue by `make update-golden`. DO NOT EDIT.
+
 package report
 
-// Code names the cause a finding speaks of. Codes are stable: documented in
-// docs/findings, never renamed.
-type Code string
-
-// Group is what a code belongs to; every report says at least one thing about
-// each group that was asked about.
-type Group string
-
-// Groups of the catalogue.
+// Codes of the group "CPU time".
 const (
-	GroupCPU       Group = "CPU time"
-	GroupMemory    Group = "Memory"
-	GroupPlacement Group = "Placement"
-	GroupAdmission Group = "Admission"
-	GroupStart     Group = "Start"
-	GroupShrinking Group = "Scale-down"
-	GroupNode      Group = "Node"
-	GroupEvidence  Group = "Evidence"
-)
-
-// Codes of CPU time.
-const (
+	CgroupV1Unsupported     Code = "cgroup-v1-unsupported"
 	CPUQuotaOnExclusiveCPUs Code = "cpu-quota-on-exclusive-cpus"
 	CPUFilesDifferFromSpec  Code = "cpu-files-differ-from-spec"
 	KernelQuotaBug          Code = "kernel-quota-bug"
@@ -31,19 +14,17 @@ const (
 	CPUInitThrottled        Code = "cpu-init-throttled"
 	CPULimitBelowFloor      Code = "cpu-limit-below-floor"
 	CPUStarvedByWeight      Code = "cpu-starved-by-weight"
-	CPUSharedPoolCrowded    Code = "cpu-shared-pool-crowded"
 	CPUAffinityNarrow       Code = "cpu-affinity-narrow"
-	NodeCPUBusy             Code = "node-cpu-busy"
 	NodeCPUSlowed           Code = "node-cpu-slowed"
+	NodeCPUBusy             Code = "node-cpu-busy"
+	CPUSharedPoolCrowded    Code = "cpu-shared-pool-crowded"
 	CPUWeightFormulasDiffer Code = "cpu-weight-formulas-differ"
 	CPUNotThrottled         Code = "cpu-not-throttled"
 	CPUThrottleHistoryOnly  Code = "cpu-throttle-history-only"
 	CPULimitBelowNodeCPUs   Code = "cpu-limit-below-node-cpus"
-	NodeReservationByWeight Code = "node-reservation-weight-only"
-	CgroupV1Unsupported     Code = "cgroup-v1-unsupported"
 )
 
-// Codes of memory.
+// Codes of the group "Memory".
 const (
 	ContainerMemoryLimitOOM   Code = "container-memory-limit-oom"
 	PodMemoryLimitOOM         Code = "pod-memory-limit-oom"
@@ -66,11 +47,11 @@ const (
 	Exit137NotOOM             Code = "exit-137-not-oom"
 	SIGKILLUnexplained        Code = "sigkill-unexplained"
 	RestartedByProbe          Code = "restarted-by-probe"
-	CrashedBySignal           Code = "crashed-by-signal"
-	ContainerRestarted        Code = "container-restarted"
+	PodDisrupted              Code = "pod-disrupted"
 	ProgramLackedMemory       Code = "program-lacked-memory"
 	ProgramEnded              Code = "program-ended"
-	PodDisrupted              Code = "pod-disrupted"
+	CrashedBySignal           Code = "crashed-by-signal"
+	ContainerRestarted        Code = "container-restarted"
 	OOMCauseUnproven          Code = "oom-cause-unproven"
 	MemoryFilledByAnon        Code = "memory-filled-by-anon"
 	MemoryFilledByTmpfs       Code = "memory-filled-by-tmpfs"
@@ -95,7 +76,7 @@ const (
 	MemoryHealthy             Code = "memory-healthy"
 )
 
-// Codes of placement.
+// Codes of the group "Placement".
 const (
 	ExclusiveCPUs           Code = "exclusive-cpus"
 	SharedNotGuaranteed     Code = "shared-pool-not-guaranteed"
@@ -122,57 +103,47 @@ const (
 	UnevenCoreAverages      Code = "uneven-core-averages"
 )
 
-// Codes of admission.
+// Codes of the group "Admission".
 const (
 	SMTAlignmentRefused      Code = "smt-alignment-refused"
 	TopologyAffinityRefused  Code = "topology-affinity-refused"
 	CPUsExhausted            Code = "cpus-exhausted"
 	MemoryGroupConflict      Code = "memory-group-conflict"
-	PodPoolEmpty             Code = "pod-pool-empty"
-	MemoryExhausted          Code = "memory-exhausted"
-	InitContainerNUMATrap    Code = "init-container-numa-trap"
-	FitCheckRefused          Code = "fit-check-refused"
-	WouldBeRefusedNow        Code = "would-be-refused-now"
-	WouldBeAdmittedNow       Code = "would-be-admitted-now"
 	ReservedMemoryMismatch   Code = "reserved-memory-mismatch"
+	PodPoolEmpty             Code = "pod-pool-empty"
 	TooManyNUMANodes         Code = "too-many-numa-nodes"
 	KubeletCheckpointInvalid Code = "kubelet-checkpoint-invalid"
 	KubeletConfigInvalid     Code = "kubelet-config-invalid"
+	MemoryExhausted          Code = "memory-exhausted"
+	InitContainerNUMATrap    Code = "init-container-numa-trap"
+	FitCheckRefused          Code = "fit-check-refused"
 	ReadmissionRefused       Code = "readmission-refused"
 	RecreatedOtherwise       Code = "recreated-otherwise"
 	RefusalUnexplained       Code = "refusal-unexplained"
 	AdmissionLoop            Code = "admission-loop"
+	WouldBeRefusedNow        Code = "would-be-refused-now"
+	WouldBeAdmittedNow       Code = "would-be-admitted-now"
 	ResizeInfeasible         Code = "resize-infeasible"
 	ResizePending            Code = "resize-pending"
 	KubeletWouldHang         Code = "kubelet-would-hang"
-	NodeNotReady             Code = "node-not-ready"
-	DevicesUnhealthy         Code = "devices-unhealthy"
-	NodeImpaired             Code = "node-impaired"
-	NodeCordoned             Code = "node-cordoned"
-	NodeUpdateFailed         Code = "node-update-failed"
-	DiskExhausted            Code = "disk-exhausted"
-	NodeMemoryShort          Code = "node-memory-short"
 )
 
-// Codes of pods that do not start.
+// Codes of the group "Start".
 const (
-	PodNotCreated       Code = "pod-not-created"
-	PodUnschedulable    Code = "pod-unschedulable"
-	VolumeNotMounted    Code = "volume-not-mounted"
-	SandboxNotCreated   Code = "sandbox-not-created"
-	InitContainerRuns   Code = "init-container-runs"
-	ImageNotPulled      Code = "image-not-pulled"
-	ContainerNotCreated Code = "container-not-created"
-	// ContainerStartFailed: it was made, and its program never ran.
+	PodNotCreated        Code = "pod-not-created"
+	PodUnschedulable     Code = "pod-unschedulable"
+	VolumeNotMounted     Code = "volume-not-mounted"
+	SandboxNotCreated    Code = "sandbox-not-created"
+	InitContainerRuns    Code = "init-container-runs"
+	ImageNotPulled       Code = "image-not-pulled"
+	ContainerNotCreated  Code = "container-not-created"
 	ContainerStartFailed Code = "container-start-failed"
 	ProbeFailing         Code = "probe-failing"
 	ReadinessGateClosed  Code = "readiness-gate-closed"
-	// JobHeldBySidecar: the work is done, and a container that only helps runs on.
-	JobHeldBySidecar Code = "job-held-by-sidecar"
+	JobHeldBySidecar     Code = "job-held-by-sidecar"
 )
 
-// Codes of shrinking: budgets, what keeps Karpenter or the Cluster Autoscaler
-// from removing a node, and what goes on all the same.
+// Codes of the group "Scale-down".
 const (
 	NotManaged                  Code = "not-managed"
 	AlreadyDisrupting           Code = "already-disrupting"
@@ -189,6 +160,7 @@ const (
 	SeveralPDBs                 Code = "several-pdbs"
 	ConsolidateAfterRunning     Code = "consolidate-after-running"
 	DestinationConsolidateAfter Code = "destination-consolidate-after"
+	DriftLoop                   Code = "drift-loop"
 	BudgetZeroNow               Code = "budget-zero-now"
 	BudgetUsedUp                Code = "budget-used-up"
 	BudgetZeroAlways            Code = "budget-zero-always"
@@ -208,7 +180,6 @@ const (
 	VolumeZone                  Code = "volume-zone"
 	PriceUnknown                Code = "price-unknown"
 	DriftQueued                 Code = "drift-queued"
-	DriftLoop                   Code = "drift-loop"
 	ExpiryIgnoresBudget         Code = "expiry-ignores-budget"
 	RepairIgnoresBudget         Code = "repair-ignores-budget"
 	RepairQueued                Code = "repair-queued"
@@ -227,8 +198,8 @@ const (
 	CAScaleDownDisabled         Code = "ca-scale-down-disabled"
 	CAPodNotSafeToEvict         Code = "ca-pod-not-safe-to-evict"
 	CAPodWithoutController      Code = "ca-pod-without-controller"
-	CALocalStorage              Code = "ca-local-storage"
 	CASystemPodWithoutPDB       Code = "ca-system-pod-without-pdb"
+	CALocalStorage              Code = "ca-local-storage"
 	CANotUnderutilized          Code = "ca-not-underutilized"
 	CAMinSize                   Code = "ca-min-size"
 	CACooldown                  Code = "ca-cooldown"
@@ -236,10 +207,21 @@ const (
 	CARemovalFailed             Code = "ca-removal-failed"
 )
 
-// Codes of no other group.
+// Codes of the group "Node".
 const (
-	NodeHealthy     Code = "node-healthy"
-	EvidenceMissing Code = "evidence-missing"
-	// NothingHappened: of a time that is over, by what was stored of it.
+	NodeReservationByWeight Code = "node-reservation-weight-only"
+	NodeNotReady            Code = "node-not-ready"
+	NodeMemoryShort         Code = "node-memory-short"
+	DiskExhausted           Code = "disk-exhausted"
+	NodeImpaired            Code = "node-impaired"
+	DevicesUnhealthy        Code = "devices-unhealthy"
+	NodeUpdateFailed        Code = "node-update-failed"
+	NodeCordoned            Code = "node-cordoned"
+	NodeHealthy             Code = "node-healthy"
+)
+
+// Codes of the group "Evidence".
+const (
 	NothingHappened Code = "nothing-happened"
+	EvidenceMissing Code = "evidence-missing"
 )

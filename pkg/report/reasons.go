@@ -1,0 +1,38 @@
+package report
+
+import (
+	"slices"
+	"strings"
+)
+
+// KubernetesReasons lists the reasons of statuses and events that some code explains, sorted.
+func KubernetesReasons() []string {
+	var names []string
+	for _, e := range catalogue {
+		names = append(names, strings.Fields(e.Reasons)...)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// Explaining lists the codes that can explain a Kubernetes reason, or else those with a title such as "CPU throttled".
+// The word is a user's, so case does not matter.
+func Explaining(word string) []Entry {
+	is := func(name string) bool { return strings.EqualFold(name, strings.TrimPrefix(word, "Init:")) }
+	var byReason, byTitle []Entry
+	for _, e := range catalogue {
+		title := TitleOf(e.State)
+		if strings.HasPrefix(string(e.Code), "ca-") && titleByState()[e.State].category == CategoryBlocked {
+			title = TitleScaleDownBlocked
+		}
+		if slices.ContainsFunc(strings.Fields(e.Reasons), is) {
+			byReason = append(byReason, e)
+		} else if is(title) || e.Heading != "" && is(e.Heading) {
+			byTitle = append(byTitle, e)
+		}
+	}
+	if len(byReason) > 0 {
+		return byReason
+	}
+	return byTitle
+}
