@@ -260,6 +260,8 @@ type Check struct {
 	Reason Reason `json:"reason,omitempty"`
 	// Detail says in one sentence what was checked, or why it was not.
 	Detail string `json:"detail,omitempty"`
+	// Passed are the checks that ran on data that was read, and that accept the resulting pod.
+	Passed []CheckName `json:"passed,omitempty"`
 	// Remaining are the codes that still stand in the way once the edits are applied.
 	Remaining []Code `json:"remaining,omitempty"`
 	// Frees are the nodes that Karpenter removes in the simulation because of the edits, and HourlySaving is what that saves in

@@ -36,9 +36,9 @@ func CheckChange(r report.Remedy, kubelet Kubelet) report.Remedy {
 		r.Short = v.intent.shortFix(v.plan)
 	}
 	r.Summary = sentences(r.Summary, v.qosChange())
-	r.Check = &report.Check{Outcome: report.Admissible, Detail: "The new pod passes LimitRanges, ResourceQuotas, the scheduler's resource fit and the kubelet's managers."}
+	r.Check = &report.Check{Outcome: report.Admissible, Detail: report.PassedText(v.passed)}
 	if bound != nil {
-		r.Check.Reason, r.Check.Detail = bound.Reason, "Adjusted: "+bound.String()+"."
+		r.Check.Reason, r.Check.Detail = bound.Reason, sentences(r.Check.Detail, "Adjusted: "+bound.String()+".")
 	}
 	if v.unplaced != nil {
 		needs := "another"
@@ -53,7 +53,8 @@ func CheckChange(r report.Remedy, kubelet Kubelet) report.Remedy {
 			r.Steps = r.Steps.Manual()
 		}
 	}
-	r.Check = cmp.Or(v.unchecked, r.Check)
+	outcome := *cmp.Or(v.unchecked, r.Check)
+	outcome.Passed, r.Check = v.passed, &outcome
 	return check.Spelled(r)
 }
 

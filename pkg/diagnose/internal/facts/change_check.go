@@ -4,15 +4,11 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 
 	authorizationv1 "k8s.io/api/authorization/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	scheduling "k8s.io/component-helpers/scheduling/corev1"
-	"k8s.io/component-helpers/scheduling/corev1/nodeaffinity"
-	"k8s.io/klog/v2"
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
@@ -34,6 +30,8 @@ const (
 	PodDiffersFromTemplate  report.Reason = "PodDiffersFromTemplate"
 	NeedsAnotherNode        report.Reason = "NeedsAnotherNode"
 	NodeAllocatable         report.Reason = "NodeAllocatable"
+	HostPortInUse           report.Reason = "HostPortInUse"
+	PodAntiAffinity         report.Reason = "PodAntiAffinity"
 	KubeletRejects          report.Reason = "KubeletRejects"
 )
 
@@ -50,8 +48,10 @@ type verdict struct {
 	rejected, unplaced *policy.Violation
 	// oldStays: the old pod is not lost if the new one never starts.
 	oldStays bool
-	// tooLarge: none of those nodes could take it even if it were empty.
-	tooLarge  bool
+	// tooLarge: none of those nodes could take it even if it ran only its daemons.
+	tooLarge bool
+	// passed are the checks that ran on data that was read, and accepted the pod.
+	passed    []report.CheckName
 	unchecked *report.Check
 }
 
@@ -70,6 +70,7 @@ func (in intent) judge(kubelet Kubelet) verdict {
 	if v.rejected = cmp.Or(policy.Validate(v.result), policy.LimitRanges(v.result, ns.ranges), policy.Quotas(r, ns.quotas)); v.rejected != nil {
 		return v
 	}
+	v.passed = slices.Clone(ns.read)
 	if v.plan.delivery == asCopy || grows(c.Object, v.result) || c.Object.Spec.NodeName == "" && !v.plan.applies.Empty() {
 		v.schedule(r.Surge)
 	}
@@ -83,6 +84,7 @@ func (in intent) judge(kubelet Kubelet) verdict {
 type policies struct {
 	ranges []corev1.LimitRange
 	quotas []corev1.ResourceQuota
+	read   []report.CheckName
 	unread *report.Check
 }
 
@@ -91,11 +93,15 @@ var policiesOf = OfPod(func(c *Pod) policies {
 	ranges, errRanges := c.Snap.LimitRanges()
 	quotas, errQuotas := c.Snap.ResourceQuotas()
 	p := policies{ranges: inNamespace(ranges, namespace), quotas: inNamespace(quotas, namespace)}
-	switch {
-	case errRanges != nil || !c.listed("limitranges", len(p.ranges)):
+	if errRanges == nil && c.listed("limitranges", len(p.ranges)) {
+		p.read = append(p.read, report.CheckLimitRanges)
+	} else {
 		p.unread = notChecked(LimitRangeUnreadable, "LimitRanges in %s were not read.", namespace)
-	case errQuotas != nil || !c.listed("resourcequotas", len(p.quotas)):
-		p.unread = notChecked(ResourceQuotaUnreadable, "ResourceQuotas in %s were not read.", namespace)
+	}
+	if errQuotas == nil && c.listed("resourcequotas", len(p.quotas)) {
+		p.read = append(p.read, report.CheckResourceQuotas)
+	} else {
+		p.unread = cmp.Or(p.unread, notChecked(ResourceQuotaUnreadable, "ResourceQuotas in %s were not read.", namespace))
 	}
 	return p
 })
@@ -177,123 +183,6 @@ func (c *Pod) replacement(p plan, result *corev1.Pod) policy.Replacement {
 	return r
 }
 
-// schedule checks that the nodes that were read have the allocatable for the new pods.
-func (v *verdict) schedule(surge bool) {
-	c, o := v.intent.pod, ownerOf(v.intent.pod)
-	perNode := o != nil && o.Kind == "DaemonSet"
-	pinned := c.Node.Name != "" && (v.plan.delivery == inPlace || v.plan.node != "" || perNode || c.NamedNode() != "" || v.result.Spec.NodeSelector[corev1.LabelHostname] != "")
-	replaced := []*corev1.Pod{c.Object}
-	if v.plan.delivery == byRollout && !perNode {
-		replaced = replicas(c)
-	}
-	leaving := replaced
-	if surge || v.plan.delivery == asCopy {
-		leaving = slices.DeleteFunc(slices.Clone(replaced), func(p *corev1.Pod) bool { return p == c.Object })
-	}
-	var slots, needed int64
-	var short *policy.Violation
-	var mostFree int64
-	tooLarge := true
-	for _, node := range c.candidates(v.result, pinned) {
-		fit, known := c.fitOn(node, leaving...)
-		if !known {
-			continue
-		}
-		n, by := fit.Replicas(v.result)
-		slots += n
-		tooLarge = tooLarge && len(NewFit(node, nil, SchedulerRequests).Insufficient(v.result)) > 0
-		for _, p := range replaced {
-			if p.Spec.NodeName == node.Name {
-				needed++
-			}
-		}
-		if slots >= int64(max(len(replaced), 1)) {
-			return
-		}
-		if free := max(by.Allocatable-by.Used, 0); short == nil || by.Resource == short.Resource && free > mostFree {
-			amount := quantity(by.Resource, free/unit(by.Resource)*unit(by.Resource))
-			mostFree, short = free, &policy.Violation{Reason: NodeAllocatable, Resource: by.Resource, By: "node " + node.Name,
-				Detail: fmt.Sprintf("has too little unrequested %s (%s)", by.Resource, &amount)}
-		}
-	}
-	switch {
-	case short == nil:
-		v.unchecked = cmp.Or(v.unchecked, notChecked(NodeUnreadable, "No node that could take the pod was read with its pods."))
-	case slots >= max(needed, 1):
-	case pinned:
-		v.rejected = short
-	default:
-		v.unplaced, v.tooLarge = short, tooLarge
-	}
-}
-
-// candidates are the nodes that the pod may be scheduled to, its present one first.
-func (c *Pod) candidates(pod *corev1.Pod, pinned bool) []*corev1.Node {
-	var out []*corev1.Node
-	if own := c.Node.Object; own != nil && (pinned || schedulable(own, pod)) {
-		out = append(out, own)
-	}
-	if pinned {
-		return out
-	}
-	nodes, _ := c.Snap.Nodes()
-	for i := range nodes {
-		if n := &nodes[i]; n.Name != c.Node.Name && schedulable(n, pod) {
-			out = append(out, n)
-		}
-	}
-	return out
-}
-
-// schedulable applies the scheduler's filters that need no other pod: cordon, node affinity and taints.
-func schedulable(node *corev1.Node, pod *corev1.Pod) bool {
-	match, err := nodeaffinity.GetRequiredNodeAffinity(pod).Match(node)
-	hard := func(t *corev1.Taint) bool { return t.Effect != corev1.TaintEffectPreferNoSchedule }
-	_, tainted := scheduling.FindMatchingUntoleratedTaint(klog.Background(), node.Spec.Taints, pod.Spec.Tolerations, hard, false)
-	return err == nil && match && !tainted && !node.Spec.Unschedulable
-}
-
-// fitOn is a node's fit once some pods are gone. known is false if its allocatable or its pods were not read.
-func (c *Pod) fitOn(node *corev1.Node, gone ...*corev1.Pod) (fit Fit, known bool) {
-	if node == nil || node.Status.Allocatable.Memory().IsZero() || node.Status.Allocatable.Cpu().IsZero() {
-		return Fit{}, false
-	}
-	pods, err := c.Pods, c.PodsErr
-	if node.Name != c.Node.Name {
-		pods, err = c.Snap.PodsOf(node.Name)
-		err = cmp.Or(err, c.Snap.Partial("nodes/"+node.Name+"/pods.json"), c.Snap.Partial("cluster/pods.json"))
-	}
-	if err != nil {
-		return Fit{}, false
-	}
-	fits := fitsOf(c.Node)
-	all, counted := fits[node.Name]
-	if !counted {
-		var active []*corev1.Pod
-		for i := range pods {
-			if Active(&pods[i]) {
-				active = append(active, &pods[i])
-			}
-		}
-		all = NewFit(node, active, SchedulerRequests)
-		fits[node.Name] = all
-	}
-	fit = Fit{Node: node, Used: maps.Clone(all.Used), requests: SchedulerRequests}
-	for _, p := range all.Pods {
-		if !slices.ContainsFunc(gone, func(g *corev1.Pod) bool { return g.Name == p.Name && g.Namespace == p.Namespace }) {
-			fit.Pods = append(fit.Pods, p)
-			continue
-		}
-		for name, q := range SchedulerRequests(p) {
-			fit.Used[name] = max(0, fit.Used[name]-check.CountedAmount(name, q))
-		}
-	}
-	return fit, true
-}
-
-// fitsOf keeps the summed requests of each node, which every fix of every pod on a node asks for.
-var fitsOf = OfNode(func(*Node) map[string]Fit { return map[string]Fit{} })
-
 // admit replays the kubelet of the pod's node. The scheduler does not know NUMA nodes or cores, so it may choose that node again.
 func (v *verdict) admit(kubelet Kubelet) {
 	c := v.intent.pod
@@ -304,7 +193,7 @@ func (v *verdict) admit(kubelet Kubelet) {
 	if v.plan.delivery == asCopy {
 		deleted = nil
 	}
-	if fit, known := c.fitOn(c.Node.Object, c.Object); known && (len(fit.Insufficient(v.result)) > 0 || !schedulable(c.Node.Object, v.result)) || v.plan.delivery == asCopy && v.plan.node == "" {
+	if fit, known := c.fitOn(c.Node.Object, c.Object); known && len(Filter(v.result, fit)) > 0 || v.plan.delivery == asCopy && v.plan.node == "" {
 		v.unchecked = cmp.Or(v.unchecked, notChecked(KubeletStateUnreadable, "The new pod goes to another node, whose kubelet was not replayed."))
 		return
 	}
@@ -320,6 +209,8 @@ func (v *verdict) admit(kubelet Kubelet) {
 			name = corev1.ResourceMemory
 		}
 		v.rejected = &policy.Violation{Reason: KubeletRejects, Resource: name, By: "the kubelet of " + c.Node.Name, Detail: "would reject the pod with " + rejection}
+	} else {
+		v.passed = append(v.passed, report.CheckKubeletManagers)
 	}
 }
 

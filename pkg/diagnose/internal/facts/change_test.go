@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -22,6 +23,7 @@ import (
 // scene is pod shop/web-0 on node n, whose container app gets a memory limit of 512Mi. Its parts are YAML; fields end with a comma.
 type scene struct {
 	metadata, spec, resources, status string
+	ports                             string // of container app
 	ready                             bool
 	// lists are the items of cluster/NAME.json; "-" leaves the file out. Those of pods and nodes come after the scene's own.
 	lists      map[string]string
@@ -37,6 +39,7 @@ type scene struct {
 	command bool
 	outcome string // with the reason after a slash; admissible if empty
 	says    string
+	passed  []report.CheckName // not compared if nil
 }
 
 const (
@@ -98,8 +101,8 @@ func copied(spec string) string {
 
 func (s scene) remedy(t *testing.T) report.Remedy {
 	t.Helper()
-	pod := fmt.Sprintf(`{metadata: {%s namespace: shop, name: web-0, uid: u0}, spec: {%s nodeName: "n", containers: [{name: app, resources: %s}]}, status: {%s conditions: [{type: Ready, status: "%s"}]}}`,
-		s.metadata, s.spec, cmp.Or(s.resources, burstable), s.status, map[bool]string{true: "True", false: "False"}[s.ready])
+	pod := fmt.Sprintf(`{metadata: {%s namespace: shop, name: web-0, uid: u0}, spec: {%s nodeName: "n", containers: [{name: app, ports: [%s], resources: %s}]}, status: {%s conditions: [{type: Ready, status: "%s"}]}}`,
+		s.metadata, s.spec, s.ports, cmp.Or(s.resources, burstable), s.status, map[bool]string{true: "True", false: "False"}[s.ready])
 	node := fmt.Sprintf(`{metadata: {name: "n", labels: {%s}}, status: {allocatable: {cpu: 8, memory: %s}, nodeInfo: {kubeletVersion: v1.37.0}}}`, s.nodeLabels, cmp.Or(s.nodeMemory, "8Gi"))
 	lists := map[string]string{"limitranges": "", "resourcequotas": ""}
 	for name, items := range s.lists {
@@ -157,6 +160,9 @@ func runScenes(t *testing.T, scenes map[string]scene) {
 			}
 			if want := cmp.Or(s.outcome, "admissible"); outcome != want {
 				t.Errorf("outcome %s, want %s", outcome, want)
+			}
+			if s.passed != nil && !slices.Equal(r.Check.Passed, s.passed) {
+				t.Errorf("passed %v, want %v", r.Check.Passed, s.passed)
 			}
 			if !strings.Contains(r.Summary, s.says) {
 				t.Errorf("%q lacks %q", r.Summary, s.says)
@@ -328,6 +334,44 @@ func TestChangeIsChecked(t *testing.T) {
 	scenes["a DaemonSet has no other node"] = scene{metadata: ofDaemonSet, resources: guaranteed, nodeMemory: "256Mi", lists: map[string]string{"daemonsets": web("", "", guaranteed, "")}, outcome: "fails/NodeAllocatable"}
 	scenes["a resize is charged the difference"] = scene{lists: map[string]string{"resourcequotas": team("", "limits.memory: 512Mi, pods: 0", used+", pods: 1")}, edits: []string{resized(limit("512Mi"))}, command: true}
 	runScenes(t, scenes)
+}
+
+func TestChangeMeetsTheSchedulersFilters(t *testing.T) {
+	const large = `{metadata: {name: m, labels: {kubernetes.io/hostname: m}}, status: {allocatable: {cpu: 8, memory: 8Gi}}}`
+	const port = `{containerPort: 80, hostPort: 80}`
+	withLarge := func(podOnIt string) map[string]string {
+		return map[string]string{"deployments": web("", "strategy: {type: Recreate},", guaranteed, ""), "nodes": large,
+			"pods": `{metadata: {namespace: shop, name: other, labels: {app: web}}, spec: {nodeName: m, ` + podOnIt + `}}`}
+	}
+	lowered, full := []string{inTemplate("Deployment", both("300Mi", "300Mi"))}, []string{inTemplate("Deployment", both("512Mi", "512Mi"))}
+	scenes := map[string]scene{
+		"host port is free":   {ports: port, lists: withLarge(""), edits: full},
+		"host port is in use": {ports: port, lists: withLarge(hostPort), edits: lowered, outcome: "admissible/NodeAllocatable"},
+		"anti-affinity":       {spec: antiAffinity, lists: withLarge(""), edits: lowered, outcome: "admissible/NodeAllocatable"},
+		"the old pod keeps the port": {ports: port, nodeMemory: "8Gi", lists: map[string]string{"deployments": web("", "", guaranteed, "")},
+			edits: full, outcome: "notChecked/NeedsAnotherNode"},
+	}
+	for name, s := range scenes {
+		s.metadata, s.resources, s.nodeMemory, s.command = ofDeployment, guaranteed, cmp.Or(s.nodeMemory, "300Mi"), true
+		scenes[name] = s
+	}
+	runScenes(t, scenes)
+}
+
+func TestOnlyChecksThatRanAreNamed(t *testing.T) {
+	const ranges, quotas = report.CheckLimitRanges, report.CheckResourceQuotas
+	admits := func(*facts.Node, *corev1.Pod, *corev1.Pod) (string, error) { return "", nil }
+	raised := []string{inTemplate("Deployment", both("512Mi", "512Mi"))}
+	deployment := map[string]string{"deployments": web("", "", guaranteed, "")}
+	runScenes(t, map[string]scene{
+		"requests stay": {edits: []string{resized(limit("512Mi"))}, command: true, passed: []report.CheckName{ranges, quotas}},
+		"no LimitRanges": {lists: map[string]string{"limitranges": "-"}, edits: []string{resized(limit("512Mi"))}, command: true,
+			outcome: "notChecked/LimitRangeUnreadable", passed: []report.CheckName{quotas}},
+		"no static policy": {metadata: ofDeployment, resources: guaranteed, lists: deployment, edits: raised, command: true,
+			passed: []report.CheckName{ranges, quotas, report.CheckScheduler}},
+		"static policy": {metadata: ofDeployment, resources: guaranteed, lists: deployment, configz: `"cpuManagerPolicy":"static"`, kubelet: admits, edits: raised, command: true,
+			passed: []report.CheckName{ranges, quotas, report.CheckScheduler, report.CheckKubeletManagers}},
+	})
 }
 
 func TestRestart(t *testing.T) {

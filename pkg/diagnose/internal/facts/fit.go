@@ -6,31 +6,64 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	resourcehelper "k8s.io/component-helpers/resource"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 )
 
-// Fit compares a node's allocatable with the requests of its pods, as the scheduler and the kubelet do.
+// Fit is a node with its pods, as the scheduler or the kubelet sees it. [Filter] says whether it takes another pod.
 // Amounts are in their unit: thousandths for CPU.
 type Fit struct {
 	Node *corev1.Node
 	Pods []*corev1.Pod
 	Used map[corev1.ResourceName]int64
 
+	profile  profile
 	requests func(*corev1.Pod) corev1.ResourceList
+	// external are extended resources that something other than the node provides.
+	external []corev1.ResourceName
 }
+
+// profile is the component whose filters apply.
+type profile int
+
+const (
+	schedulerProfile profile = iota
+	kubeletProfile
+)
 
 // SchedulerRequests is what the scheduler counts of a pod.
 func SchedulerRequests(pod *corev1.Pod) corev1.ResourceList {
 	return resourcehelper.PodRequests(pod, resourcehelper.PodResourcesOptions{UseStatusResources: true})
 }
 
-// NewFit sums the requests of pods. The kubelet counts them by its own version and feature gates, so the caller says how.
-func NewFit(node *corev1.Node, pods []*corev1.Pod, requests func(*corev1.Pod) corev1.ResourceList) Fit {
-	f := Fit{Node: node, Pods: pods, Used: map[corev1.ResourceName]int64{}, requests: requests}
+// SchedulerFit is a node with its active pods, for the scheduler's filters.
+func SchedulerFit(node *corev1.Node, pods []*corev1.Pod) Fit {
+	return Fit{Node: node, profile: schedulerProfile, requests: SchedulerRequests}.with(pods)
+}
+
+// KubeletFit is a node with its active pods, for the kubelet's admission. The kubelet counts requests by its own version and
+// feature gates, so the caller says how.
+func KubeletFit(node *corev1.Node, pods []*corev1.Pod, requests func(*corev1.Pod) corev1.ResourceList) Fit {
+	return Fit{Node: node, profile: kubeletProfile, requests: requests}.with(pods)
+}
+
+// Emptied is the node with only the pods that every node of its kind has. A pod that does not fit there never fits this machine type.
+func (f Fit) Emptied() Fit {
+	return f.with(slices.DeleteFunc(slices.Clone(f.Pods), func(p *corev1.Pod) bool { return !IsDaemon(p) }))
+}
+
+// IsDaemon reports whether a pod belongs to its node: a static pod, or one of a DaemonSet.
+func IsDaemon(pod *corev1.Pod) bool {
+	owner := metav1.GetControllerOfNoCopy(pod)
+	return IsStatic(pod) || owner != nil && owner.Kind == "DaemonSet"
+}
+
+func (f Fit) with(pods []*corev1.Pod) Fit {
+	f.Pods, f.Used = pods, map[corev1.ResourceName]int64{}
 	for _, pod := range pods {
-		for name, q := range requests(pod) {
+		for name, q := range f.requests(pod) {
 			if sum := f.Used[name] + check.CountedAmount(name, q); sum >= f.Used[name] {
 				f.Used[name] = sum
 			}
@@ -53,16 +86,19 @@ type Insufficient struct {
 	Requested, Used, Allocatable int64
 }
 
+// Free is what is left of the resource, and never negative.
+func (i Insufficient) Free() int64 { return max(i.Allocatable-i.Used, 0) }
+
 // Insufficient lists what the pod lacks, in the kubelet's order: pods, CPU, memory, ephemeral storage, then by name.
 func (f Fit) Insufficient(pod *corev1.Pod) []Insufficient {
 	return slices.DeleteFunc(f.demands(pod), func(d Insufficient) bool { return d.Requested <= d.Allocatable-d.Used })
 }
 
-// Replicas is how many such pods fit, and the resource that decides.
-func (f Fit) Replicas(pod *corev1.Pod) (int64, Insufficient) {
+// capacityFor is how many such pods the free resources hold, and the resource that decides.
+func (f Fit) capacityFor(pod *corev1.Pod) (int64, Insufficient) {
 	least, by := int64(math.MaxInt32), Insufficient{}
 	for _, d := range f.demands(pod) {
-		if n := max(d.Allocatable-d.Used, 0) / d.Requested; n < least {
+		if n := d.Free() / d.Requested; n < least {
 			least, by = n, d
 		}
 	}
@@ -78,8 +114,10 @@ func (f Fit) demands(pod *corev1.Pod) []Insufficient {
 	first := []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory, corev1.ResourceEphemeralStorage}
 	others := slices.DeleteFunc(slices.Sorted(maps.Keys(wanted)), func(name corev1.ResourceName) bool { return slices.Contains(first, name) })
 	for _, name := range append(first, others...) {
-		if _, has := f.Node.Status.Allocatable[name]; !has && IsDevice(name) {
-			continue // a resource of the cluster, not of the node
+		// The kubelet ignores an extended resource that its node does not advertise. The scheduler finds none of it there.
+		_, advertised := f.Node.Status.Allocatable[name]
+		if !advertised && IsDevice(name) && (f.profile == kubeletProfile || slices.Contains(f.external, name)) {
+			continue
 		}
 		if need := check.CountedAmount(name, wanted[name]); need > 0 {
 			out = append(out, Insufficient{name, need, f.Used[name], f.Allocatable(name)})

@@ -76,7 +76,7 @@ func (c *Pod) keepsNode(copied *corev1.Pod) bool {
 		return true
 	}
 	fit, known := c.fitOn(c.Node.Object)
-	return known && schedulable(c.Node.Object, copied) && len(fit.Insufficient(copied)) == 0
+	return known && len(Filter(copied, fit)) == 0
 }
 
 // harmOfCopy says what a second pod would do beside this one, "" if nothing is known to go wrong.

@@ -11,7 +11,6 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/types"
 	scheduling "k8s.io/component-helpers/scheduling/corev1"
-	"k8s.io/component-helpers/scheduling/corev1/nodeaffinity"
 	"k8s.io/klog/v2"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
@@ -67,30 +66,43 @@ func (n *nodeView) fitAmong(pod *corev1.Pod, source string, others []*corev1.Pod
 		n.Gaps.AddText("cluster/nodes.json", "the Node object was not collected", "whether the pod passes the kubelet's resource fit check", "get nodes")
 		return nil, false
 	}
-	if os := pod.Spec.OS; os != nil && os.Name != corev1.Linux {
-		return []misfit{{reason: "PodOSNotSupported", message: "Failed to admit pod as the OS field doesn't match node OS",
-			evidence: []report.Evidence{{Source: source, Field: "spec.os.name", Value: string(os.Name)}}}}, true
+	uncountable := n.managers.Uncountable(append(slices.Clone(others), pod)...)
+	if uncountable != "" {
+		n.Gaps.AddText("cluster/pods.json", uncountable+", which the API server rejects or which overflows the kubelet's sums",
+			"whether a pod passes the kubelet's resource fit check", "")
 	}
-	misfits, summed := n.insufficient(pod, others)
-	if match, err := nodeaffinity.GetRequiredNodeAffinity(pod).Match(n.Object); err != nil || !match {
-		misfits = append(misfits, misfit{reason: "NodeAffinity", message: "Predicate NodeAffinity failed: node(s) didn't match Pod's node affinity/selector",
-			evidence: n.affinityEvidence(pod, source)})
+	for _, m := range facts.Filter(pod, facts.KubeletFit(n.Object, others, n.managers.CountedRequests)) {
+		if m.Predicate != facts.NodeResources || uncountable == "" {
+			misfits = append(misfits, n.describeMisfit(m, pod, source))
+		}
 	}
-	if name := pod.Spec.NodeName; name != "" && name != n.Name {
-		misfits = append(misfits, misfit{reason: "NodeName", message: "Predicate NodeName failed: node(s) didn't match the requested node name",
-			evidence: []report.Evidence{{Source: source, Field: "spec.nodeName", Value: name}}})
+	return misfits, uncountable == "" || len(misfits) > 0
+}
+
+// describeMisfit adds the kubelet's reason and message, and the evidence.
+func (n *nodeView) describeMisfit(m facts.Misfit, pod *corev1.Pod, source string) misfit {
+	out := misfit{reason: string(m.Predicate)}
+	failed := "Predicate " + out.reason + " failed: node(s) "
+	switch m.Predicate {
+	case facts.PodOS:
+		out.message = "Failed to admit pod as the OS field doesn't match node OS"
+		out.evidence = []report.Evidence{{Source: source, Field: "spec.os.name", Value: string(pod.Spec.OS.Name)}}
+	case facts.NodeAffinity:
+		out.message, out.evidence = failed+"didn't match Pod's node affinity/selector", n.affinityEvidence(pod, source)
+	case facts.NodeName:
+		out.message = failed + "didn't match the requested node name"
+		out.evidence = []report.Evidence{{Source: source, Field: "spec.nodeName", Value: pod.Spec.NodeName}}
+	case facts.NodePorts:
+		out.message, out.key, out.holder = failed+"didn't have free ports for the requested pod ports", m.Port, m.Holder.Namespace+"/"+m.Holder.Name
+		out.evidence = []report.Evidence{{Source: source, Field: "hostPort", Value: m.Port}, {Source: "api:pods/" + out.holder, Field: "hostPort", Value: m.Port, Means: "in use"}}
+	case facts.TaintToleration:
+		out.message, out.key = failed+"had taints that the pod didn't tolerate", m.Taint.ToString()
+		out.evidence = []report.Evidence{n.APIEvidence("spec.taints", out.key, "not tolerated; the kubelet checks only NoExecute taints")}
+	default:
+		out = misfit{reason: "OutOf" + string(m.Resource), resource: m.Resource, requested: m.Requested, used: m.Used, allocatable: m.Allocatable,
+			message: fmt.Sprintf("Node didn't have enough resource: %s, requested: %d, used: %d, capacity: %d", m.Resource, m.Requested, m.Used, m.Allocatable)}
 	}
-	if port, holder := facts.PortConflict(pod, others); holder != nil {
-		misfits = append(misfits, misfit{key: port, holder: holder.Namespace + "/" + holder.Name, reason: "NodePorts", message: "Predicate NodePorts failed: node(s) didn't have free ports for the requested pod ports",
-			evidence: []report.Evidence{{Source: source, Field: "hostPort", Value: port},
-				{Source: "api:pods/" + holder.Namespace + "/" + holder.Name, Field: "hostPort", Value: port, Means: "in use"}}})
-	}
-	noExecute := func(t *corev1.Taint) bool { return t.Effect == corev1.TaintEffectNoExecute }
-	if taint, untolerated := scheduling.FindMatchingUntoleratedTaint(klog.Background(), n.Object.Spec.Taints, pod.Spec.Tolerations, noExecute, false); untolerated {
-		misfits = append(misfits, misfit{key: taint.ToString(), reason: "TaintToleration", message: "Predicate TaintToleration failed: node(s) had taints that the pod didn't tolerate",
-			evidence: []report.Evidence{n.APIEvidence("spec.taints", taint.ToString(), "not tolerated; the kubelet checks only NoExecute taints")}})
-	}
-	return misfits, summed || len(misfits) > 0
+	return out
 }
 
 // pressure: while the node is short of something the kubelet admits only
@@ -123,25 +135,6 @@ func (n *nodeView) pressure(pod *corev1.Pod) (misfit, bool) {
 		m.evidence = append(m.evidence, n.APIEvidence("status.conditions["+c+"]", string(corev1.ConditionTrue), ""))
 	}
 	return m, true
-}
-
-// insufficient are the resources of which allocatable has too little left:
-// pods, cpu, memory, ephemeral-storage, then the others by name. known is false
-// where the kubelet's sums do not hold what the pods request.
-func (n *nodeView) insufficient(pod *corev1.Pod, others []*corev1.Pod) (out []misfit, known bool) {
-	if amount := n.managers.Uncountable(append(slices.Clone(others), pod)...); amount != "" {
-		n.Gaps.AddText("cluster/pods.json", amount+", which the API server rejects or which overflows the kubelet's sums",
-			"whether a pod passes the kubelet's resource fit check", "")
-		return nil, false
-	}
-	for _, short := range facts.NewFit(n.Object, others, n.managers.CountedRequests).Insufficient(pod) {
-		out = append(out, misfit{
-			reason:   "OutOf" + string(short.Resource),
-			message:  fmt.Sprintf("Node didn't have enough resource: %s, requested: %d, used: %d, capacity: %d", short.Resource, short.Requested, short.Used, short.Allocatable),
-			resource: short.Resource, requested: short.Requested, used: short.Used, allocatable: short.Allocatable,
-		})
-	}
-	return out, true
 }
 
 func addClipped(a, b int64) int64 {

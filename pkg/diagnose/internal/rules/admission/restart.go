@@ -80,19 +80,16 @@ func (n *nodeView) refit(pod *corev1.Pod, older []*corev1.Pod) (reason, message 
 	if n.Object == nil || isCritical(pod) {
 		return "", "", nil
 	}
-	short, _ := n.insufficient(pod, older)
-	for _, m := range short {
+	misfits, _ := n.fitAmong(pod, "api:pods/"+pod.Namespace+"/"+pod.Name, older)
+	for _, m := range misfits {
+		if m.reason == string(facts.NodeAffinity) {
+			return m.reason, m.message, m.evidence
+		}
 		if _, told := n.Object.Status.Allocatable[m.resource]; !told {
 			continue
 		}
 		return m.reason, m.message, []report.Evidence{n.APIEvidence("status.allocatable."+string(m.resource), m.amount(m.allocatable),
 			fmt.Sprintf("older pods on the node request %s, this pod requests %s", m.amount(m.used), m.amount(m.requested)))}
-	}
-	misfits, _ := n.fitCheck(pod, "api:pods/"+pod.Namespace+"/"+pod.Name)
-	for _, m := range misfits {
-		if m.reason == "NodeAffinity" {
-			return m.reason, m.message, m.evidence
-		}
 	}
 	return "", "", nil
 }

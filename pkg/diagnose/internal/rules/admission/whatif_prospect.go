@@ -5,14 +5,12 @@ import (
 	"maps"
 	"slices"
 
-	corev1 "k8s.io/api/core/v1"
-	scheduling "k8s.io/component-helpers/scheduling/corev1"
-	"k8s.io/klog/v2"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 )
 
 // prospect is how near a node comes to running the pod.
 type prospect struct {
-	// excluded is set if a selector, taint, port or cordon rules the node out, whatever the pod requests.
+	// excluded is set if a selector, taint, port, anti-affinity or cordon rules the node out, whatever the pod requests.
 	excluded bool
 	// missing is the largest share of a request that exceeds the node's free allocatable.
 	missing float64
@@ -34,9 +32,9 @@ func (q *whatIf) prospect() prospect {
 			p.missing = max(p.missing, 1-float64(m.allocatable-m.used)/float64(m.requested))
 		}
 	}
-	noSchedule := func(t *corev1.Taint) bool { return t.Effect == corev1.TaintEffectNoSchedule }
-	_, tainted := scheduling.FindMatchingUntoleratedTaint(klog.Background(), n.Object.Spec.Taints, q.pod.Spec.Tolerations, noSchedule, false)
-	p.excluded = p.excluded || q.pod.Spec.NodeName == "" && (tainted || n.Object.Spec.Unschedulable)
+	if q.pod.Spec.NodeName == "" && !p.excluded {
+		p.excluded = slices.ContainsFunc(facts.Filter(q.pod, facts.SchedulerFit(n.Object, n.others(q.pod))), func(m facts.Misfit) bool { return m.Predicate != facts.NodeResources })
+	}
 	for _, name := range slices.Sorted(maps.Keys(devicesOf(q.pod))) {
 		if n.lacks(string(name)) {
 			p.lacks = append(p.lacks, string(name))

@@ -2,12 +2,10 @@ package lifecycle
 
 import (
 	"fmt"
-	"slices"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
@@ -16,40 +14,17 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// speaksOf says whether a term of a pod's affinity is about another pod. Of namespaces that are
-// selected by their labels it is not known.
-func speaksOf(term *corev1.PodAffinityTerm, of, other *corev1.Pod) bool {
-	selector, err := metav1.LabelSelectorAsSelector(term.LabelSelector)
-	if err != nil || !selector.Matches(labels.Set(other.Labels)) {
-		return false
-	}
-	switch {
-	case slices.Contains(term.Namespaces, other.Namespace):
-		return true
-	case term.NamespaceSelector != nil:
-		return len(term.NamespaceSelector.MatchLabels)+len(term.NamespaceSelector.MatchExpressions) == 0
-	}
-	return len(term.Namespaces) == 0 && other.Namespace == of.Namespace
-}
-
 // together says whether two nodes are one place for a term: its key has one value on both.
 func together(key string, a, b *corev1.Node) bool {
 	value, ok := a.Labels[key]
 	return ok && value == b.Labels[key]
 }
 
-func apartTerms(pod *corev1.Pod) []corev1.PodAffinityTerm {
-	if a := pod.Spec.Affinity; a != nil && a.PodAntiAffinity != nil {
-		return a.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution
-	}
-	return nil
-}
-
 // barsBeside is the first term that keeps a pod off the place of another, nil for none.
 func barsBeside(pod *corev1.Pod, other placed, at *corev1.Node) *corev1.PodAffinityTerm {
-	terms := apartTerms(pod)
+	terms := facts.AntiAffinity(pod)
 	for i := range terms {
-		if speaksOf(&terms[i], pod, other.pod) && together(terms[i].TopologyKey, other.node, at) {
+		if facts.TermMatches(&terms[i], pod, other.pod) && together(terms[i].TopologyKey, other.node, at) {
 			return &terms[i]
 		}
 	}
@@ -67,9 +42,9 @@ func keptApart(c *facts.Pod) (detail, bool) {
 	key := ""
 	for _, r := range rooms {
 		for _, o := range others {
-			term := barsBeside(c.Object, o, r.node)
+			term := barsBeside(c.Object, o, r.Node)
 			if term == nil {
-				if term = barsBeside(o.pod, placed{c.Object, r.node}, o.node); term == nil {
+				if term = barsBeside(o.pod, placed{c.Object, r.Node}, o.node); term == nil {
 					continue
 				}
 				theirs = theirs || len(holders) == 0
@@ -124,7 +99,7 @@ func wantedBeside(c *facts.Pod) (detail, bool) {
 	for _, term := range a.PodAffinity.RequiredDuringSchedulingIgnoredDuringExecution {
 		var at []string
 		for _, o := range others {
-			if speaksOf(&term, c.Object, o.pod) {
+			if facts.TermMatches(&term, c.Object, o.pod) {
 				at = append(at, fmt.Sprintf("%s on %s", o.pod.Name, o.node.Name))
 			}
 		}
@@ -134,7 +109,7 @@ func wantedBeside(c *facts.Pod) (detail, bool) {
 		case len(at) > 0:
 			return detail{figures: []report.Figure{report.FigureCause.Row(check.Cut("pod affinity requires a node with "+names(at, 3), longestWait/2))}, because: because,
 				remedy: report.Remedy{Summary: "Free capacity on the nodes of those pods, or make the pod affinity preferred."}}, true
-		case allPods(c) && !speaksOf(&term, c.Object, c.Object): // the first of its own kind may be anywhere
+		case allPods(c) && !facts.TermMatches(&term, c.Object, c.Object): // the first of its own kind may be anywhere
 			return detail{headline: fmt.Sprintf("its affinity wants it beside a pod with %s, and none runs", selects), because: because,
 				remedy: report.Remedy{Summary: "Start those pods first, correct the labels in the pod affinity, or make it preferred."}}, true
 		}

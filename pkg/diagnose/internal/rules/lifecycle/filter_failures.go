@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/component-helpers/scheduling/corev1/nodeaffinity"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
@@ -188,10 +187,9 @@ func failuresOf(c *facts.Pod, message string) failures {
 func uncordonHelps(c *facts.Pod, n corev1.Node) bool {
 	n.Spec.Unschedulable = false
 	n.Spec.Taints = slices.DeleteFunc(slices.Clone(n.Spec.Taints), func(t corev1.Taint) bool { return t.Key == corev1.TaintNodeUnschedulable })
-	match, err := nodeaffinity.GetRequiredNodeAffinity(c.Object).Match(&n)
 	isControlPlane := slices.ContainsFunc(controlPlaneRoles, func(role string) bool { _, ok := n.Labels[role]; return ok }) ||
 		slices.Contains([]string{"master", "control-plane"}, n.Labels["kubernetes.io/role"])
-	return err == nil && match && !barredByTaint(c, &n) && !isControlPlane
+	return facts.Eligible(c.Object, &n) && !isControlPlane
 }
 
 // of completes a subject such as "2 nodes".

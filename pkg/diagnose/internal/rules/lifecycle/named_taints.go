@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/component-helpers/scheduling/corev1/nodeaffinity"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 )
@@ -25,15 +24,14 @@ func withTaints(c *facts.Pod, message string) string {
 	if m == nil || !known {
 		return message
 	}
-	wants := nodeaffinity.GetRequiredNodeAffinity(c.Object)
 	var all, selected []corev1.Taint
 	for i := range nodes {
-		taint, barred := untolerated(c, &nodes[i])
+		taint, barred := facts.UntoleratedTaint(c.Object, &nodes[i])
 		if !barred {
 			continue
 		}
 		all = append(all, taint)
-		if match, err := wants.Match(&nodes[i]); err == nil && match {
+		if facts.Selects(c.Object, &nodes[i]) {
 			selected = append(selected, taint)
 		}
 	}

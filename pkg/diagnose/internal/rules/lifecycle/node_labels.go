@@ -77,7 +77,7 @@ func demandsOf(pod *corev1.Pod) []demand {
 func selectedTainted(c *facts.Pod, selected []corev1.Node) (detail, bool) {
 	var first corev1.Taint
 	for i := range selected {
-		taint, barred := untolerated(c, &selected[i])
+		taint, barred := facts.UntoleratedTaint(c.Object, &selected[i])
 		if _, passes := troubles[taint.Key]; !barred || passes {
 			return detail{}, false
 		}
@@ -104,8 +104,7 @@ func labelsLacked(c *facts.Pod) (detail, bool) {
 	if !ok {
 		return detail{}, false
 	}
-	wants := nodeaffinity.GetRequiredNodeAffinity(c.Object)
-	if selected := slices.DeleteFunc(slices.Clone(nodes), func(n corev1.Node) bool { match, err := wants.Match(&n); return !match || err != nil }); len(selected) > 0 {
+	if selected := slices.DeleteFunc(slices.Clone(nodes), func(n corev1.Node) bool { return !facts.Selects(c.Object, &n) }); len(selected) > 0 {
 		return selectedTainted(c, selected) // by now one has them
 	}
 	demands := demandsOf(c.Object)
@@ -168,7 +167,7 @@ func labelRemedy(c *facts.Pod, nodes []corev1.Node, d demand, has []string) repo
 		if pool := madeByPool(nodes); pool != "" {
 			return report.Remedy{Summary: fmt.Sprintf("Add the label %s to the node pool (%s) for this pod, so that new nodes get it too, or remove it from the pod template.", d.text(), pool), Steps: listLabels(c)}
 		}
-		if i := slices.IndexFunc(nodes, func(n corev1.Node) bool { return !barredByTaint(c, &n) }); i >= 0 {
+		if i := slices.IndexFunc(nodes, func(n corev1.Node) bool { _, barred := facts.UntoleratedTaint(c.Object, &n); return !barred }); i >= 0 {
 			return report.Remedy{Summary: "Label a node that is meant for this pod, or remove the selector from the pod template.", Steps: change.Label(change.Node(nodes[i].Name), map[string]string{key: value}),
 				Cautions: report.Warn(report.CautionSideEffect, "Whatever else selects the label may come there too.")}
 		}

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/component-helpers/scheduling/corev1/nodeaffinity"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
@@ -34,7 +33,7 @@ func sized(name corev1.ResourceName, v int64) string {
 }
 
 // outgrown speaks of a pod that asks for more of a resource than any node has on which it may be: most is what they have.
-func outgrown(c *facts.Pod, rooms []room, name corev1.ResourceName, wants, most int64) (headline, text string, remedy report.Remedy) {
+func outgrown(c *facts.Pod, rooms []facts.Fit, name corev1.ResourceName, wants, most int64) (headline, text string, remedy report.Remedy) {
 	asks := "requests " + quantity(name, wants) + askedBy(c, name, wants)
 	if n, all := unhealthy(rooms, name); n != nil {
 		return "", fmt.Sprintf("%s; %s has %s, and %s can be used", asks, n.Name, quantity(name, all), quantity(name, check.CountedAmount(name, n.Status.Allocatable[name]))), seePlugin(c, n.Name, name)
@@ -71,16 +70,15 @@ func keptOff(c *facts.Pod, name corev1.ResourceName, wants int64) (n *corev1.Nod
 	if !known {
 		return nil, "", fix
 	}
-	selects := nodeaffinity.GetRequiredNodeAffinity(c.Object)
 	for i := range nodes {
 		n := &nodes[i]
 		if check.CountedAmount(name, n.Status.Allocatable[name]) < wants {
 			continue
 		}
-		if match, err := selects.Match(n); err == nil && !match {
+		if !facts.Selects(c.Object, n) {
 			return n, "does not have the labels that it selects", report.Remedy{Summary: fmt.Sprintf("Make the pod template select %s too, or remove its node selector.", n.Name), Steps: listLabels(c)}
 		}
-		taint, barred := untolerated(c, n)
+		taint, barred := facts.UntoleratedTaint(c.Object, n)
 		if state, passes := troubles[taint.Key]; barred && passes {
 			return n, state, report.Remedy{Summary: fmt.Sprintf("Check why %s %s: no other node has enough %s.", n.Name, state, name), Steps: change.ExplainNode(n.Name)}
 		}

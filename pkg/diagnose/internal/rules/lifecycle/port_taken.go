@@ -14,15 +14,15 @@ import (
 
 // portTaken says which pod has the host port that this one wants: a rollout's older pod, which
 // has to end first, or one of another workload.
-func portTaken(c *facts.Pod, rooms []room) (f report.Figure, because report.Evidence, remedy report.Remedy, taken bool) {
+func portTaken(c *facts.Pod, rooms []facts.Fit) (f report.Figure, because report.Evidence, remedy report.Remedy, taken bool) {
 	for _, r := range rooms {
-		port, holder := facts.PortConflict(c.Object, r.running)
+		port, holder := facts.PortConflict(c.Object, r.Pods)
 		if holder == nil {
 			continue
 		}
-		because = report.Evidence{Source: "api:pods/" + holder.Namespace + "/" + holder.Name, Field: "hostPort", Value: port, Means: "it has the port on " + r.node.Name}
+		because = report.Evidence{Source: "api:pods/" + holder.Namespace + "/" + holder.Name, Field: "hostPort", Value: port, Means: "it has the port on " + r.Node.Name}
 		number := port[strings.LastIndex(port, ":")+1:]
-		f = report.Figure{Name: "port", Text: fmt.Sprintf("%s is taken on %s by %s/%s", number, r.node.Name, holder.Namespace, holder.Name)}
+		f = report.Figure{Name: "port", Text: fmt.Sprintf("%s is taken on %s by %s/%s", number, r.Node.Name, holder.Namespace, holder.Name)}
 		ref, owned := workload.Of(&c.Object.ObjectMeta)
 		const loadBalancer = "svclb-" // k3s makes such pods for services
 		if strings.HasPrefix(c.Object.Name, loadBalancer) && strings.HasPrefix(holder.Name, loadBalancer) {
@@ -34,7 +34,7 @@ func portTaken(c *facts.Pod, rooms []room) (f report.Figure, because report.Evid
 			}
 			return f, because, report.Remedy{Summary: "Only one of the two can have the port on a node: remove one, or give it another hostPort."}, true
 		}
-		f.Text = fmt.Sprintf("%s is taken on %s by a pod of the same %s", number, r.node.Name, ref.Kind.Kind)
+		f.Text = fmt.Sprintf("%s is taken on %s by a pod of the same %s", number, r.Node.Name, ref.Kind.Kind)
 		const hash = appsv1.DefaultDeploymentUniqueLabelKey
 		strategy := map[string]string{"DaemonSet": "updateStrategy", "Deployment": "strategy"}[ref.Kind.Kind]
 		if strategy == "" || strategy == "strategy" && c.Object.Labels[hash] == holder.Labels[hash] {

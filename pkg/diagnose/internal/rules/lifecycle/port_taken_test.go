@@ -37,12 +37,12 @@ func TestPortTaken(t *testing.T) {
 		{"another workload", pod("a", "DaemonSet", "web", ""), pod("b", "DaemonSet", "proxy", ""),
 			"443 is taken on n1 by net/b", "Only one of the two can have the port on a node: remove one, or give it another hostPort.", ""},
 	} {
-		f, because, remedy, taken := portTaken(&facts.Pod{Object: c.pod}, []room{{node: node}, {node: node, running: []*corev1.Pod{c.holder}}})
+		f, because, remedy, taken := portTaken(&facts.Pod{Object: c.pod}, []facts.Fit{{Node: node}, {Node: node, Pods: []*corev1.Pod{c.holder}}})
 		if !taken || f.Text != c.port || because.Source != "api:pods/net/"+c.holder.Name || !strings.Contains(remedy.Summary, c.fix) || !strings.Contains(remedy.Steps.String(), c.command) || (c.command == "") != (remedy.Steps.String() == "") {
 			t.Errorf("%s: %q, %+v, %+v", c.name, f.Text, because, remedy)
 		}
 	}
-	if _, _, _, taken := portTaken(&facts.Pod{Object: pod("a", "DaemonSet", "web", "")}, []room{{node: node}}); taken {
+	if _, _, _, taken := portTaken(&facts.Pod{Object: pod("a", "DaemonSet", "web", "")}, []facts.Fit{{Node: node}}); taken {
 		t.Error("nobody has it")
 	}
 }
@@ -52,14 +52,14 @@ func TestRoomByNowHeedsPorts(t *testing.T) {
 	pod := func(name string) *corev1.Pod {
 		return &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: "web", Ports: []corev1.ContainerPort{{ContainerPort: 8080, HostPort: 443}}}}}}
 	}
-	with := func(name string, running ...*corev1.Pod) room {
-		return room{running: running, node: &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}, Status: corev1.NodeStatus{Allocatable: corev1.ResourceList{corev1.ResourcePods: resource.MustParse("9")}}}}
+	with := func(name string, running ...*corev1.Pod) facts.Fit {
+		return facts.SchedulerFit(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}, Status: corev1.NodeStatus{Allocatable: corev1.ResourceList{corev1.ResourcePods: resource.MustParse("9")}}}, running)
 	}
 	c := &facts.Pod{Object: pod("a")}
-	if at := roomByNow(c, []room{with("n1", pod("b"))}); at != "" {
+	if at := roomByNow(c, []facts.Fit{with("n1", pod("b"))}); at != "" {
 		t.Error(at)
 	}
-	if at := roomByNow(c, []room{with("n1", pod("b")), with("n2")}); at != "n2" {
+	if at := roomByNow(c, []facts.Fit{with("n1", pod("b")), with("n2")}); at != "n2" {
 		t.Error(at)
 	}
 }

@@ -12,9 +12,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	scheduling "k8s.io/component-helpers/scheduling/corev1"
-	"k8s.io/component-helpers/scheduling/corev1/nodeaffinity"
-	"k8s.io/klog/v2"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
@@ -78,10 +75,10 @@ func roomOnNodes(c *facts.Pod, message string) capacity {
 	}
 	if all && fs.has(tooManyPods) {
 		if r, ok := fullest(rooms); ok {
-			most := r.node.Status.Allocatable[corev1.ResourcePods]
-			figures = append(figures, report.Figure{Name: "pods", Text: fmt.Sprintf("%s has %d of %d", r.node.Name, r.pods, most.Value())})
-			because = append(because, report.Evidence{Source: "api:nodes/" + r.node.Name, Field: "status.allocatable.pods", Value: most.String(), Means: fmt.Sprintf("it has %s", check.Plural(r.pods, "pod"))})
-			remedies = append(remedies, report.Remedy{Summary: morePods(c, r.node)})
+			most := r.Node.Status.Allocatable[corev1.ResourcePods]
+			figures = append(figures, report.Figure{Name: "pods", Text: fmt.Sprintf("%s has %d of %d", r.Node.Name, len(r.Pods), most.Value())})
+			because = append(because, report.Evidence{Source: "api:nodes/" + r.Node.Name, Field: "status.allocatable.pods", Value: most.String(), Means: fmt.Sprintf("it has %s", check.Plural(len(r.Pods), "pod"))})
+			remedies = append(remedies, report.Remedy{Summary: morePods(c, r.Node)})
 		}
 	}
 	for _, name := range lackingOf(c, message) {
@@ -179,49 +176,23 @@ func toldByNodes(fs failures) bool {
 	return len(fs.list) > 0 && !fs.unknown && !slices.ContainsFunc(fs.list, func(f failure) bool { return f.Values["checkable"] == "" })
 }
 
-// roomByNow is a node on which all that the pod requests is free.
-func roomByNow(c *facts.Pod, rooms []room) string {
-	wants := requestsOf(c.Object)
+// roomByNow is a node that passes the scheduler's filters, "" if none does.
+func roomByNow(c *facts.Pod, rooms []facts.Fit) string {
 	for _, r := range rooms {
-		places := r.node.Status.Allocatable[corev1.ResourcePods]
-		fits := int64(r.pods) < places.Value()
-		for name, q := range wants {
-			fits = fits && r.free(name) >= check.CountedAmount(name, q)
-		}
-		if _, holder := facts.PortConflict(c.Object, r.running); fits && holder == nil {
-			return r.node.Name
+		if len(facts.Filter(c.Object, r)) == 0 {
+			return r.Node.Name
 		}
 	}
 	return ""
 }
 
-// roomOnEmpty is a node that would take the pod if it had only what each new one gets: pods of
-// DaemonSets, and static ones.
+// roomOnEmpty is a node that would take the pod if it ran only its daemons.
 func roomOnEmpty(c *facts.Pod) string {
 	rooms, _ := roomsFor(c)
 	for i, r := range rooms {
-		rooms[i] = roomWith(r.node, slices.DeleteFunc(slices.Clone(r.running), func(p *corev1.Pod) bool {
-			owner := metav1.GetControllerOfNoCopy(p)
-			return !facts.IsStatic(p) && (owner == nil || owner.Kind != "DaemonSet")
-		}))
+		rooms[i] = r.Emptied()
 	}
 	return roomByNow(c, rooms)
-}
-
-// room is what a node has left for more pods.
-type room struct {
-	node    *corev1.Node
-	running []*corev1.Pod
-	pods    int
-	used    map[corev1.ResourceName]int64
-}
-
-func roomWith(n *corev1.Node, pods []*corev1.Pod) room {
-	return room{node: n, running: pods, pods: len(pods), used: facts.NewFit(n, pods, requestsOf).Used}
-}
-
-func (r room) free(name corev1.ResourceName) int64 {
-	return facts.Fit{Node: r.node, Used: r.used}.Free(name)
 }
 
 // troubles are the taints that a node gets for its own state, and what they say of it.
@@ -235,41 +206,19 @@ var troubles = map[string]string{
 	corev1.TaintNodeNetworkUnavailable: "has no network yet",
 }
 
-// untolerated is a taint that keeps the pod off a node. Before Kubernetes 1.12 a node that was
-// cordoned or not ready had none, and the scheduler went by what the taint stands for since.
-func untolerated(c *facts.Pod, n *corev1.Node) (corev1.Taint, bool) {
-	hard := func(t *corev1.Taint) bool { return t.Effect != corev1.TaintEffectPreferNoSchedule }
-	taints := slices.Clone(n.Spec.Taints)
-	if n.Spec.Unschedulable {
-		taints = append(taints, corev1.Taint{Key: corev1.TaintNodeUnschedulable, Effect: corev1.TaintEffectNoSchedule})
-	}
-	for _, cond := range n.Status.Conditions {
-		if cond.Type == corev1.NodeReady && cond.Status != corev1.ConditionTrue {
-			taints = append(taints, corev1.Taint{Key: corev1.TaintNodeNotReady, Effect: corev1.TaintEffectNoSchedule})
-		}
-	}
-	return scheduling.FindMatchingUntoleratedTaint(klog.Background(), taints, c.Object.Spec.Tolerations, hard, false)
-}
-
-func barredByTaint(c *facts.Pod, n *corev1.Node) bool {
-	_, barred := untolerated(c, n)
-	return barred
-}
-
 // roomsFor are the nodes that the pod may be on by all but their room, with the pods that are
 // known. states are why other nodes take no pods at all.
-func roomsFor(c *facts.Pod) (out []room, states []nodeState) {
+func roomsFor(c *facts.Pod) (out []facts.Fit, states []nodeState) {
 	nodes, err := c.Snap.Nodes()
 	if err != nil || c.Snap.Partial("cluster/nodes.json") != nil || c.Snap.Partial("cluster/pods.json") != nil {
 		return nil, nil
 	}
-	wants := nodeaffinity.GetRequiredNodeAffinity(c.Object)
 	for i := range nodes {
 		n := &nodes[i]
-		if match, err := wants.Match(n); err != nil || !match {
+		if !facts.Selects(c.Object, n) {
 			continue
 		}
-		if taint, barred := untolerated(c, n); barred {
+		if taint, barred := facts.UntoleratedTaint(c.Object, n); barred {
 			if _, ok := troubles[taint.Key]; ok {
 				states = append(states, nodeState{n.Name, taint})
 			}
@@ -279,7 +228,7 @@ func roomsFor(c *facts.Pod) (out []room, states []nodeState) {
 		if err != nil {
 			return nil, nil
 		}
-		out = append(out, roomWith(n, running(pods)))
+		out = append(out, facts.SchedulerFit(n, running(pods)))
 	}
 	return out, states
 }
@@ -303,47 +252,47 @@ func knowsNodesOf(c *facts.Pod, message string) bool {
 }
 
 // fullest is the node that has least places for pods; false where it has one.
-func fullest(rooms []room) (room, bool) {
-	left := func(r room) int64 {
-		q := r.node.Status.Allocatable[corev1.ResourcePods]
-		return q.Value() - int64(r.pods)
+func fullest(rooms []facts.Fit) (facts.Fit, bool) {
+	left := func(r facts.Fit) int64 {
+		q := r.Node.Status.Allocatable[corev1.ResourcePods]
+		return q.Value() - int64(len(r.Pods))
 	}
-	r := slices.MinFunc(rooms, func(a, b room) int { return cmp.Compare(left(a), left(b)) })
+	r := slices.MinFunc(rooms, func(a, b facts.Fit) int { return cmp.Compare(left(a), left(b)) })
 	return r, left(r) <= 0
 }
 
 // lackOf compares what the pod asks for with the most that a node has, and has free if all pods are known.
-func lackOf(c *facts.Pod, rooms []room, name corev1.ResourceName, all bool) (headline string, figures []report.Figure, because []report.Evidence, remedies []report.Remedy) {
+func lackOf(c *facts.Pod, rooms []facts.Fit, name corev1.ResourceName, all bool) (headline string, figures []report.Figure, because []report.Evidence, remedies []report.Remedy) {
 	wants := check.CountedAmount(name, requestsOf(c.Object)[name])
-	largest := slices.MaxFunc(rooms, func(a, b room) int {
-		return cmp.Compare(check.CountedAmount(name, a.node.Status.Allocatable[name]), check.CountedAmount(name, b.node.Status.Allocatable[name]))
+	largest := slices.MaxFunc(rooms, func(a, b facts.Fit) int {
+		return cmp.Compare(check.CountedAmount(name, a.Node.Status.Allocatable[name]), check.CountedAmount(name, b.Node.Status.Allocatable[name]))
 	})
-	freest := slices.MaxFunc(rooms, func(a, b room) int { return cmp.Compare(a.free(name), b.free(name)) })
-	most, free := check.CountedAmount(name, largest.node.Status.Allocatable[name]), max(freest.free(name), 0)
+	freest := slices.MaxFunc(rooms, func(a, b facts.Fit) int { return cmp.Compare(a.Free(name), b.Free(name)) })
+	most, free := check.CountedAmount(name, largest.Node.Status.Allocatable[name]), max(freest.Free(name), 0)
 	if wants == 0 || free >= wants || !all && wants <= most {
 		return "", nil, nil, nil // by now there is room, or another check rules these nodes out
 	}
 	amount := func(v int64) string { return quantity(name, v) }
-	figure := report.Figure{Name: shortName(name), Text: fmt.Sprintf("requests %s%s; at most %s is free, on %s", amount(wants), askedBy(c, name, wants), amount(free), freest.node.Name)}
+	figure := report.Figure{Name: shortName(name), Text: fmt.Sprintf("requests %s%s; at most %s is free, on %s", amount(wants), askedBy(c, name, wants), amount(free), freest.Node.Name)}
 	because = []report.Evidence{
 		c.PodField("requests."+string(name), amount(wants), "as the scheduler counts the pod"),
-		{Source: "api:nodes/" + freest.node.Name, Field: "status.allocatable." + string(name), Value: amount(check.CountedAmount(name, freest.node.Status.Allocatable[name])), Means: fmt.Sprintf("its pods request %s", amount(freest.used[name]))},
+		{Source: "api:nodes/" + freest.Node.Name, Field: "status.allocatable." + string(name), Value: amount(check.CountedAmount(name, freest.Node.Status.Allocatable[name])), Means: fmt.Sprintf("its pods request %s", amount(freest.Used[name]))},
 	}
 	remedy := report.Remedy{Summary: fmt.Sprintf("Request at most %s of %s, free capacity on a node, or add a node.", amount(free), name)}
 	if free == 0 {
 		remedy.Summary = fmt.Sprintf("Free capacity on a node, or add one: pod requests use all %s.", name)
 	}
 	if slices.ContainsFunc(c.Containers(), func(k facts.Container) bool { return c.DefaultRequest(k.Name, name) }) && free > 0 {
-		figure.Text = fmt.Sprintf("requests %s by the namespace's default; at most %s is free, on %s", amount(wants), amount(free), freest.node.Name)
+		figure.Text = fmt.Sprintf("requests %s by the namespace's default; at most %s is free, on %s", amount(wants), amount(free), freest.Node.Name)
 		remedy = report.Remedy{Summary: fmt.Sprintf("Give its containers requests of their own: without one they get that of the namespace's LimitRange. At most %s of %s would fit.", amount(free), name),
 			Steps: change.Inspect(c.Object.Namespace, "describe", "limitranges")}
 	}
-	if waits, asks := resizeThatWaits(c, freest.node.Name, name); waits != "" {
+	if waits, asks := resizeThatWaits(c, freest.Node.Name, name); waits != "" {
 		figure.Text += fmt.Sprintf(", where a resize of %s to %s is pending and already counts", waits, asks)
 		remedy.Summary = fmt.Sprintf("Revert or lower the resize of %s. The scheduler counts the new request although it was not granted.", waits)
 	}
 	if owner := metav1.GetControllerOfNoCopy(c.Object); owner != nil && owner.Kind == "DaemonSet" {
-		remedy.Summary = fmt.Sprintf("Free capacity on %s, or raise the DaemonSet's priorityClassName so that the scheduler preempts other pods.", freest.node.Name)
+		remedy.Summary = fmt.Sprintf("Free capacity on %s, or raise the DaemonSet's priorityClassName so that the scheduler preempts other pods.", freest.Node.Name)
 	}
 	if wants > most {
 		headline, figure.Text, remedy = outgrown(c, rooms, name, wants, most)
@@ -379,10 +328,10 @@ func seePlugin(c *facts.Pod, node string, name corev1.ResourceName) report.Remed
 }
 
 // pluginWithout is a node on which the resource's device plugin runs and offers nothing.
-func pluginWithout(c *facts.Pod, rooms []room, name corev1.ResourceName) string {
+func pluginWithout(c *facts.Pod, rooms []facts.Fit, name corev1.ResourceName) string {
 	for _, r := range rooms {
-		if pods, err := c.Snap.PodsOf(r.node.Name); err == nil && facts.IsDevice(name) && facts.DevicePlugin(pods, name) != nil {
-			return r.node.Name
+		if pods, err := c.Snap.PodsOf(r.Node.Name); err == nil && facts.IsDevice(name) && facts.DevicePlugin(pods, name) != nil {
+			return r.Node.Name
 		}
 	}
 	return ""
@@ -409,11 +358,11 @@ func amountText(name corev1.ResourceName, v int64) string {
 }
 
 // unhealthy is the node with most devices that it cannot give to pods, and how many it has.
-func unhealthy(rooms []room, name corev1.ResourceName) (node *corev1.Node, all int64) {
+func unhealthy(rooms []facts.Fit, name corev1.ResourceName) (node *corev1.Node, all int64) {
 	for _, r := range rooms {
-		has := check.CountedAmount(name, r.node.Status.Capacity[name])
-		if facts.IsDevice(name) && has > all && has > check.CountedAmount(name, r.node.Status.Allocatable[name]) {
-			node, all = r.node, has
+		has := check.CountedAmount(name, r.Node.Status.Capacity[name])
+		if facts.IsDevice(name) && has > all && has > check.CountedAmount(name, r.Node.Status.Allocatable[name]) {
+			node, all = r.Node, has
 		}
 	}
 	return node, all

@@ -10,7 +10,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
-	"k8s.io/component-helpers/scheduling/corev1/nodeaffinity"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
@@ -39,7 +38,6 @@ func spreadOver(c *facts.Pod, s *corev1.TopologySpreadConstraint, nodes []corev1
 			}
 		}
 	}
-	wants := nodeaffinity.GetRequiredNodeAffinity(c.Object)
 	honors := func(policy *corev1.NodeInclusionPolicy, usual corev1.NodeInclusionPolicy) bool {
 		return policy == nil && usual == corev1.NodeInclusionPolicyHonor || policy != nil && *policy == corev1.NodeInclusionPolicyHonor
 	}
@@ -47,9 +45,8 @@ func spreadOver(c *facts.Pod, s *corev1.TopologySpreadConstraint, nodes []corev1
 	for i := range nodes {
 		n := &nodes[i]
 		value, ok := n.Labels[s.TopologyKey]
-		match, err := wants.Match(n)
-		barred := barredByTaint(c, n)
-		if !ok || honors(s.NodeAffinityPolicy, corev1.NodeInclusionPolicyHonor) && (err != nil || !match) || honors(s.NodeTaintsPolicy, corev1.NodeInclusionPolicyIgnore) && barred {
+		_, barred := facts.UntoleratedTaint(c.Object, n)
+		if !ok || honors(s.NodeAffinityPolicy, corev1.NodeInclusionPolicyHonor) && !facts.Selects(c.Object, n) || honors(s.NodeTaintsPolicy, corev1.NodeInclusionPolicyIgnore) && barred {
 			continue
 		}
 		d := out[value]
@@ -57,7 +54,7 @@ func spreadOver(c *facts.Pod, s *corev1.TopologySpreadConstraint, nodes []corev1
 			d = &domain{}
 			out[value] = d
 		}
-		d.nodes, d.open = append(d.nodes, n), d.open || !barred && match
+		d.nodes, d.open = append(d.nodes, n), d.open || facts.Eligible(c.Object, n)
 		for _, o := range others {
 			if o.node == n && o.pod.Namespace == c.Object.Namespace && o.pod.DeletionTimestamp == nil && selector.Matches(labels.Set(o.pod.Labels)) {
 				d.pods++
@@ -130,7 +127,7 @@ func spreadDetail(c *facts.Pod, s *corev1.TopologySpreadConstraint, counts, may 
 	default:
 		d.headline = fmt.Sprintf("topology spread requires %s, where no node fits it", where)
 		room := fmt.Sprintf("Free capacity on %s or add a node there", where)
-		if len(apartTerms(c.Object)) > 0 {
+		if len(facts.AntiAffinity(c.Object)) > 0 {
 			room = fmt.Sprintf("Add a node to %s, because its anti-affinity may exclude the existing ones", where)
 		}
 		d.remedy = report.Remedy{Summary: room + ". Or raise maxSkew, or set whenUnsatisfiable to ScheduleAnyway."}

@@ -245,7 +245,7 @@ func driverNotThere(c *facts.Pod, message string) (d detail, ok bool) {
 	d.figures = []report.Figure{{Name: "driver", Text: check.Cut(fmt.Sprintf("pod %s/%s runs on %s, none on %s", elsewhere.Namespace, elsewhere.Name, elsewhere.Spec.NodeName, c.Object.Spec.NodeName), longestWait/2)}}
 	d.remedy = report.Remedy{Summary: "Its DaemonSet leaves the node out: let it tolerate the node's taints, and correct its node selector.", Steps: change.Inspect(elsewhere.Namespace, "get", "daemonsets")}
 	if c.Node.Object != nil {
-		if taint, barred := untolerated(&facts.Pod{Node: c.Node, Object: elsewhere}, c.Node.Object); barred {
+		if taint, barred := facts.UntoleratedTaint(elsewhere, c.Node.Object); barred {
 			d.remedy.Summary = fmt.Sprintf("Its DaemonSet does not tolerate the node's taint %s: add that to its tolerations.", taint.Key)
 		}
 	}

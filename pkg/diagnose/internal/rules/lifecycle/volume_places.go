@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/component-helpers/scheduling/corev1/nodeaffinity"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
@@ -102,7 +101,6 @@ func apartVolumes(a, b tied) detail {
 func whyOutOfReach(c *facts.Pod, t tied, nodes []corev1.Node) (d detail, bars bool) {
 	there := slices.DeleteFunc(slices.Clone(nodes), func(n corev1.Node) bool { return !slices.Contains(t.values, placeLabel(&n, t.key)) })
 	d = detail{because: t.evidence(), figures: []report.Figure{{Name: "volume", Text: check.Cut(fmt.Sprintf("of claim %s is %s", t.claim.Name, t.where()), longestWait/2)}}}
-	wants := nodeaffinity.GetRequiredNodeAffinity(c.Object)
 	switch {
 	case t.key == corev1.LabelHostname && len(there) == 0:
 		d.headline = fmt.Sprintf("its volume is tied to node %s, and there is none of that name", t.place())
@@ -116,7 +114,7 @@ func whyOutOfReach(c *facts.Pod, t tied, nodes []corev1.Node) (d detail, bars bo
 	case len(there) == 0:
 		d.headline = fmt.Sprintf("its volume is %s, where the cluster has no node", t.where())
 		d.remedy = report.Remedy{Summary: fmt.Sprintf("Add a node %s.", t.where()), Cautions: report.Warn(report.CautionPrecondition, "An autoscaler needs a node group in that zone alone to choose it.")}
-	case !slices.ContainsFunc(there, func(n corev1.Node) bool { match, err := wants.Match(&n); return err == nil && match }):
+	case !slices.ContainsFunc(there, func(n corev1.Node) bool { return facts.Selects(c.Object, &n) }):
 		d.headline = fmt.Sprintf("its volume is %s, which its node selector excludes", t.where())
 		d.remedy = report.Remedy{Summary: fmt.Sprintf("Make the pod select %s, or recreate the PVC so that its volume is provisioned where the pod can run.", t.place()), Cautions: report.Warn(report.CautionDataLoss, "A new PVC starts without the old one's data.")}
 	default:
@@ -130,7 +128,7 @@ func outOfReachFor(c *facts.Pod, t tied, there []corev1.Node, d detail) (detail,
 	var states []string
 	var bar corev1.Taint
 	for i := range there {
-		if taint, barred := untolerated(c, &there[i]); barred {
+		if taint, barred := facts.UntoleratedTaint(c.Object, &there[i]); barred {
 			bar = taint
 			states = append(states, fmt.Sprintf("%s %s", there[i].Name, cmp.Or(troubles[taint.Key], "has the taint "+taint.Key)))
 		}

@@ -41,13 +41,13 @@ func askedBy(c *facts.Pod, name corev1.ResourceName, wants int64) string {
 }
 
 // takenBy says what the pods of a node request of a resource, and which of them most: that counts, whatever they use.
-func takenBy(r room, name corev1.ResourceName) (f report.Figure, ok bool) {
+func takenBy(r facts.Fit, name corev1.ResourceName) (f report.Figure, ok bool) {
 	type holder struct {
 		name string
 		asks int64
 	}
 	var holders []holder
-	for _, pod := range r.running {
+	for _, pod := range r.Pods {
 		if asks := check.CountedAmount(name, requestsOf(pod)[name]); asks > 0 {
 			holders = append(holders, holder{pod.Namespace + "/" + pod.Name, asks})
 		}
@@ -61,7 +61,7 @@ func takenBy(r room, name corev1.ResourceName) (f report.Figure, ok bool) {
 	for _, h := range holders[:min(most, len(holders))] {
 		parts = append(parts, fmt.Sprintf("%s %s", h.name, quantity(name, h.asks)))
 	}
-	text := fmt.Sprintf("its pods request %s of %s, used or not: %s", quantity(name, r.used[name]), quantity(name, check.CountedAmount(name, r.node.Status.Allocatable[name])), strings.Join(parts, ", "))
+	text := fmt.Sprintf("its pods request %s of %s, used or not: %s", quantity(name, r.Used[name]), quantity(name, check.CountedAmount(name, r.Node.Status.Allocatable[name])), strings.Join(parts, ", "))
 	if more := len(holders) - most; more > 0 {
 		text += fmt.Sprintf(" and %d more", more)
 	}

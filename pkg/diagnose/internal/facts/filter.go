@@ -1,0 +1,160 @@
+package facts
+
+import (
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+	scheduling "k8s.io/component-helpers/scheduling/corev1"
+	"k8s.io/component-helpers/scheduling/corev1/nodeaffinity"
+	"k8s.io/klog/v2"
+)
+
+// Predicate is one filter of the scheduler or the kubelet, named as in their messages.
+type Predicate string
+
+// Predicates, in the kubelet's order.
+const (
+	PodOS            Predicate = "PodOSNotSupported" // kubelet only
+	NodeResources    Predicate = "NodeResourcesFit"
+	NodeAffinity     Predicate = "NodeAffinity"
+	NodeName         Predicate = "NodeName" // kubelet only
+	NodePorts        Predicate = "NodePorts"
+	TaintToleration  Predicate = "TaintToleration"
+	InterPodAffinity Predicate = "InterPodAffinity" // scheduler only
+)
+
+// Misfit is one reason why a node does not take a pod.
+type Misfit struct {
+	Predicate Predicate
+	// Insufficient is set for NodeResources, Taint for TaintToleration, and Port for NodePorts.
+	Insufficient
+	Taint corev1.Taint
+	Port  string
+	// Holder is the pod that has the port, or that anti-affinity separates from this one.
+	Holder *corev1.Pod
+}
+
+// ExcludesNode reports whether the node's own labels, taints or name rule it out, whatever runs on it.
+func (m Misfit) ExcludesNode() bool { return m.Predicate != NodeResources && m.Holder == nil }
+
+// Filter lists every reason why a node does not take a pod, by the profile of [SchedulerFit] or [KubeletFit]. It sees one
+// node, so it leaves out pod affinity, topology spread, volumes, and anti-affinity with pods on other nodes.
+func Filter(pod *corev1.Pod, node Fit) []Misfit {
+	kubelet := node.profile == kubeletProfile
+	if os := pod.Spec.OS; kubelet && os != nil && os.Name != corev1.Linux {
+		return []Misfit{{Predicate: PodOS}}
+	}
+	var out []Misfit
+	for _, short := range node.Insufficient(pod) {
+		out = append(out, Misfit{Predicate: NodeResources, Insufficient: short})
+	}
+	if !Selects(pod, node.Node) {
+		out = append(out, Misfit{Predicate: NodeAffinity})
+	}
+	if name := pod.Spec.NodeName; kubelet && name != "" && name != node.Node.Name {
+		out = append(out, Misfit{Predicate: NodeName})
+	}
+	if port, holder := PortConflict(pod, node.Pods); holder != nil {
+		out = append(out, Misfit{Predicate: NodePorts, Port: port, Holder: holder})
+	}
+	if taint, found := node.profile.untolerated(pod, node.Node); found {
+		out = append(out, Misfit{Predicate: TaintToleration, Taint: taint})
+	}
+	if kubelet {
+		return out
+	}
+	separated := func(other *corev1.Pod) bool { return avoids(pod, other, node.Node) || avoids(other, pod, node.Node) }
+	if i := slices.IndexFunc(node.Pods, separated); i >= 0 {
+		out = append(out, Misfit{Predicate: InterPodAffinity, Holder: node.Pods[i]})
+	}
+	return out
+}
+
+// Replicas is how many copies of a pod the node takes, and what stops one more.
+func Replicas(pod *corev1.Pod, node Fit) (int64, Misfit) {
+	misfits := Filter(pod, node)
+	if i := slices.IndexFunc(misfits, func(m Misfit) bool { return m.Predicate != NodeResources }); i >= 0 {
+		return 0, misfits[i] // a smaller request would not help
+	}
+	count, short := node.capacityFor(pod)
+	if count > 1 {
+		if port, holder := PortConflict(pod, []*corev1.Pod{pod}); holder != nil {
+			return 1, Misfit{Predicate: NodePorts, Port: port, Holder: pod}
+		}
+		if node.profile == schedulerProfile && avoids(pod, pod, node.Node) {
+			return 1, Misfit{Predicate: InterPodAffinity, Holder: pod}
+		}
+	}
+	return count, Misfit{Predicate: NodeResources, Insufficient: short}
+}
+
+// Selects reports whether a node matches the pod's nodeSelector and required node affinity.
+func Selects(pod *corev1.Pod, node *corev1.Node) bool {
+	match, err := nodeaffinity.GetRequiredNodeAffinity(pod).Match(node)
+	return err == nil && match
+}
+
+// UntoleratedTaint is a taint for which the scheduler rules a node out. A cordon and a false Ready condition count as the
+// taints that stand for them, which a node gets with a delay, and did not get before Kubernetes 1.12.
+func UntoleratedTaint(pod *corev1.Pod, node *corev1.Node) (corev1.Taint, bool) {
+	taints := slices.Clone(node.Spec.Taints)
+	if node.Spec.Unschedulable {
+		taints = append(taints, corev1.Taint{Key: corev1.TaintNodeUnschedulable, Effect: corev1.TaintEffectNoSchedule})
+	}
+	for _, cond := range node.Status.Conditions {
+		if cond.Type == corev1.NodeReady && cond.Status != corev1.ConditionTrue {
+			taints = append(taints, corev1.Taint{Key: corev1.TaintNodeNotReady, Effect: corev1.TaintEffectNoSchedule})
+		}
+	}
+	hard := func(t *corev1.Taint) bool { return t.Effect != corev1.TaintEffectPreferNoSchedule }
+	return scheduling.FindMatchingUntoleratedTaint(klog.Background(), taints, pod.Spec.Tolerations, hard, false)
+}
+
+// Eligible reports whether the scheduler considers a node for a pod: [Filter] without what depends on the node's pods.
+func Eligible(pod *corev1.Pod, node *corev1.Node) bool {
+	_, tainted := UntoleratedTaint(pod, node)
+	return !tainted && Selects(pod, node)
+}
+
+func (p profile) untolerated(pod *corev1.Pod, node *corev1.Node) (corev1.Taint, bool) {
+	if p == schedulerProfile {
+		return UntoleratedTaint(pod, node)
+	}
+	noExecute := func(t *corev1.Taint) bool { return t.Effect == corev1.TaintEffectNoExecute }
+	return scheduling.FindMatchingUntoleratedTaint(klog.Background(), node.Spec.Taints, pod.Spec.Tolerations, noExecute, false)
+}
+
+// avoids reports whether a pod's anti-affinity keeps it off a node that runs another pod. A term with matchLabelKeys is left
+// out: it selects by labels such as the revision hash, which a replacement pod does not share.
+func avoids(pod, other *corev1.Pod, node *corev1.Node) bool {
+	return slices.ContainsFunc(AntiAffinity(pod), func(term corev1.PodAffinityTerm) bool {
+		_, inDomain := node.Labels[term.TopologyKey]
+		return inDomain && len(term.MatchLabelKeys)+len(term.MismatchLabelKeys) == 0 && TermMatches(&term, pod, other)
+	})
+}
+
+// AntiAffinity are the required terms of a pod's anti-affinity.
+func AntiAffinity(pod *corev1.Pod) []corev1.PodAffinityTerm {
+	if a := pod.Spec.Affinity; a != nil && a.PodAntiAffinity != nil {
+		return a.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution
+	}
+	return nil
+}
+
+// TermMatches reports whether an affinity term of one pod selects another. Namespace labels are not read, so only an empty
+// namespaceSelector matches.
+func TermMatches(term *corev1.PodAffinityTerm, of, other *corev1.Pod) bool {
+	selector, err := metav1.LabelSelectorAsSelector(term.LabelSelector)
+	if err != nil || !selector.Matches(labels.Set(other.Labels)) {
+		return false
+	}
+	switch {
+	case slices.Contains(term.Namespaces, other.Namespace):
+		return true
+	case term.NamespaceSelector != nil:
+		return len(term.NamespaceSelector.MatchLabels)+len(term.NamespaceSelector.MatchExpressions) == 0
+	}
+	return len(term.Namespaces) == 0 && other.Namespace == of.Namespace
+}
