@@ -3,11 +3,11 @@ package diagnose
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
@@ -100,7 +100,7 @@ func firstOf(findings []report.Finding) []report.Finding {
 // placementAnswer says who has the node's CPUs, after what is wrong with that.
 func (n *nodeCase) placementAnswer(findings []report.Finding) *report.Answer {
 	// Events have no bearing on who has which CPUs.
-	gaps := slices.DeleteFunc(n.Gaps.List(), func(g report.Gap) bool { return strings.HasSuffix(g.Wanted, "/events.json") })
+	gaps := gap.Without(n.Gaps.List(), report.SourceEvents)
 	lead := placementLead(findings)
 	out := conclude(n.Snap, findings, lead, gaps)
 	if out == nil {

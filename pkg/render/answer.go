@@ -50,7 +50,6 @@ func (p *page) answer(r report.Report, others ...report.Metadata) {
 		p.prose(0, p.palette.strong, kindNoun(r.Kind)+" "+qualified(r.Metadata.Namespace, r.Metadata.Name)+": nothing is known")
 		return
 	}
-	// What does not fit gives way: further causes first, then the last figures, but no row of a map, for half of one misleads.
 	for a, causes := *r.Answer, mostCauses; ; {
 		q := page{style: p.style, palette: p.palette}
 		q.answerWith(a, r, others, causes)
@@ -58,25 +57,28 @@ func (p *page) answer(r report.Report, others ...report.Metadata) {
 		if a.More > 0 || r.Pool != nil {
 			most = screenLines
 		}
-		last := lastText(a.Figures)
-		if last < 0 && len(a.Figures) == 2 && a.Figures[0].Marks == "" {
-			last = 1 // a map of one row goes as a whole
-		}
-		rows := p.rows(text)
-		switch fits := p.style.Width < answerWidth || strings.Count(text, "\n") <= most && rows <= screenLines; {
-		case !fits && a.More > 0 && causes > 1:
+		overflows := p.rows(text) > screenLines
+		fits := p.style.Width < answerWidth || strings.Count(text, "\n") <= most && !overflows
+		drop := leastImportant(a.Figures)
+		// Rows are dropped in this order. The cause, the fix and its warning never are.
+		switch {
+		case fits:
+		case a.More > 0 && causes > 1:
 			causes--
-		case !fits && last >= 0 && (len(a.Figures) > leastFigures || rows > screenLines):
-			a.Figures = slices.Delete(slices.Clone(a.Figures), last, last+1)
-		case !fits && r.Pool != nil && slices.ContainsFunc(a.Figures, isStrip):
+			continue
+		case drop >= 0 && (len(a.Figures) > leastFigures || overflows):
+			a.Figures = slices.Delete(slices.Clone(a.Figures), drop, drop+1)
+			continue
+		case (r.Pool != nil || overflows) && slices.ContainsFunc(a.Figures, isStrip): // all of them, because half a map misleads
 			a.Figures = slices.DeleteFunc(slices.Clone(a.Figures), isStrip)
-		case !fits && r.Pool != nil && len(r.Pool.Causes) > 0:
+			continue
+		case r.Pool != nil && len(r.Pool.Causes) > 0:
 			pool := *r.Pool
 			pool.Causes, r.Pool = nil, &pool
-		default:
-			p.out.WriteString(text)
-			return
+			continue
 		}
+		p.out.WriteString(text)
+		return
 	}
 }
 
@@ -93,14 +95,16 @@ func (p *page) rows(text string) (rows int) {
 // leastFigures stay as long as the answer fits the screen: the measurement and the cause.
 const leastFigures = 2
 
-// lastText is the last figure that is no row of a map or a strip, -1 without one.
-func lastText(figures []report.Figure) int {
-	for i := len(figures) - 1; i > 0; i-- {
-		if figures[i].Marks == "" {
-			return i
+// leastImportant is the index of the figure to drop first, or -1. The first figure, essential ones and the rows of a map stay.
+func leastImportant(figures []report.Figure) int {
+	drop := -1
+	for i, f := range figures {
+		partOfMap := isStrip(f) && (len(figures) > 2 || isStrip(figures[0]))
+		if i > 0 && !f.Essential() && !partOfMap && (drop < 0 || f.Rank() >= figures[drop].Rank()) {
+			drop = i
 		}
 	}
-	return -1
+	return drop
 }
 
 func (p *page) answerWith(a report.Answer, r report.Report, others []report.Metadata, causes int) {
@@ -148,7 +152,7 @@ func FiguresOf(a report.Answer) []report.Figure {
 	if a.Status == "" {
 		return a.Figures
 	}
-	return append([]report.Figure{{Name: "status", Text: a.Status}}, a.Figures...)
+	return append([]report.Figure{report.FigureStatus.Row(a.Status)}, a.Figures...)
 }
 
 func leadSeverity(r report.Report) report.Severity {
@@ -289,7 +293,7 @@ func (p *page) fix(f report.Fix) {
 // proof is the last line: how sure the answer is, what it rests on, and the code for explain finding.
 // An answer that says only that checks could not run has no confidence to show.
 func (p *page) proof(a report.Answer) {
-	text := strings.TrimSuffix(string(a.Confidence)+": "+strings.TrimSpace(a.Proof), ": ")
+	text := strings.TrimSuffix(ConfidenceText(a.Confidence, a.CauseConfidence)+": "+strings.TrimSpace(a.Proof), ": ")
 	if (a.Code == report.EvidenceMissing || a.Code == "") && a.State == report.EvidenceMissing.State() {
 		text = cmp.Or(strings.TrimSpace(a.Proof), "none")
 	}

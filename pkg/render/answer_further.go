@@ -37,6 +37,7 @@ func (p *page) further(r report.Report, causes int) {
 		p.headline(f.Heading(), p.shortSubject(f, r), headlineOf(f), f.Severity)
 		if len(f.Remedies) > 0 && !f.Consequence { // the root cause owns the fix
 			p.labelled(2, "Fix", labelCells, p.palette.plain, f.Remedies[0].Summary)
+			p.labelled(2, "Warning", labelCells, p.palette.doubtful, essentialWarning(f.Remedies[0]))
 		}
 		p.soToo(f.Alike)
 	}

@@ -17,6 +17,22 @@ func CheckText(c report.Check) string {
 	return c.Detail
 }
 
+// ConfidenceText is the confidence of an event, and that of its cause where it is lower.
+func ConfidenceText(event, cause report.Confidence) string {
+	if cause == "" || cause.Rank() <= event.Rank() {
+		return string(event)
+	}
+	return "event " + string(event) + ", cause " + string(cause)
+}
+
+// essentialWarning is the text of the cautions that are shown wherever a remedy is.
+func essentialWarning(r report.Remedy) string {
+	if len(r.Cautions) == 0 {
+		return r.Caution // from a report that has no kinds
+	}
+	return r.Cautions.Essential().String()
+}
+
 // ForbiddenText warns that the user cannot run a fix; it is "" if they can or that is not known.
 func ForbiddenText(c *report.Check) string {
 	if c == nil || len(c.Forbidden) == 0 {

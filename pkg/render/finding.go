@@ -21,7 +21,7 @@ func (p *page) finding(f report.Finding, r report.Report) {
 	p.heading(lead, indent, []part{
 		{Escape(string(f.Code)), p.palette.strong},
 		{findingSubject(f.Subject, r), p.palette.plain},
-		{Escape(string(f.Confidence)), p.palette.confidence(f.Confidence)},
+		{Escape(ConfidenceText(f.Confidence, f.CauseConfidence)), p.palette.confidence(f.Confidence)},
 	})
 	p.prose(2, p.palette.plain, f.Summary)
 	if len(f.Because) > 0 && f.Severity != report.Info {

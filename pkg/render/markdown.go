@@ -35,7 +35,7 @@ func Markdown(w io.Writer, reports []report.Report) error {
 					b.WriteString("\n**Checked:** " + markdownText(strings.TrimSpace(CheckText(*c)+" "+ForbiddenText(c))) + "\n")
 				}
 			}
-			b.WriteString("\n**Evidence:** " + markdownText(strings.TrimSpace(string(a.Confidence)+": "+a.Proof+" "+bracketed(string(a.Code)))) + "\n")
+			b.WriteString("\n**Evidence:** " + markdownText(strings.TrimSpace(ConfidenceText(a.Confidence, a.CauseConfidence)+": "+a.Proof+" "+bracketed(string(a.Code)))) + "\n")
 		}
 		var whole bytes.Buffer
 		if err := Text(&whole, []report.Report{r}, Style{Width: maxProse, Unicode: true}); err != nil {

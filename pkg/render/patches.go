@@ -22,14 +22,17 @@ type patch struct {
 func Patches(w io.Writer, reports []report.Report) error {
 	var order []*patch
 	objects := map[change.Object]*patch{}
-	add := func(summary string, e change.Edit) {
+	// add returns the patch that got the edit, or nil if the edit adds nothing.
+	add := func(summary string, e change.Edit) *patch {
 		fields, ok := e.Document()
 		p := objects[e.Object]
 		switch {
 		case !ok && e.Type == change.TypeDelete:
-			order = append(order, &patch{comments: []string{"Delete " + e.Object.String() + "; no patch can do that."}})
+			p = &patch{comments: []string{"Delete " + e.Object.String() + "; no patch can do that."}}
+			order = append(order, p)
 		case !ok:
-			order = append(order, &patch{comments: []string{summary, "JSON patch for " + e.Object.String() + ": " + string(e.Patch)}})
+			p = &patch{comments: []string{summary, "JSON patch for " + e.Object.String() + ": " + string(e.Patch)}}
+			order = append(order, p)
 		case p == nil:
 			p = &patch{[]string{summary}, fields}
 			if e.Kind == change.KubeletKind {
@@ -38,12 +41,18 @@ func Patches(w io.Writer, reports []report.Report) error {
 			objects[e.Object], order = p, append(order, p)
 		case join(p.fields, fields):
 			p.comments = append(p.comments, summary)
+		default:
+			return nil
 		}
+		return p
 	}
 	for _, r := range reports {
 		for _, remedy := range leadingRemedies(r) {
+			caution := warning("", essentialWarning(remedy))
 			for _, e := range editsOf(remedy) {
-				add(remedy.Summary, e)
+				if p := add(remedy.Summary, e); p != nil && caution != "" {
+					p.comments, caution = append(p.comments, caution), "" // once, above the first edit
+				}
 			}
 		}
 	}

@@ -1,64 +1,107 @@
-// Package gap collects what was wanted and could not be had, for the gaps of a
-// report.
+// Package gap collects the data that checks needed and did not get, and names what would supply it.
 package gap
 
 import (
 	"errors"
 	"io/fs"
-	"sort"
+	"maps"
+	"slices"
+	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
+
+// New returns the gap for wanted: a path in the bundle, or an API field.
+func New(wanted string, failure report.GapFailure, detail, costs, fix string) report.Gap {
+	reason := string(failure)
+	switch {
+	case failure == report.FailureInsufficient:
+		reason = detail
+	case detail != "":
+		reason += ": " + detail
+	}
+	source := sourceOf(wanted)
+	return report.Gap{Wanted: wanted, Reason: reason, Costs: costs, Fix: fix, Source: source, Access: sources[source].access, Failure: failure, Detail: detail}
+}
+
+// decoded fills in the typed fields of a gap that has only those of the JSON output, such as one from a stored report.
+func decoded(g report.Gap) report.Gap {
+	if g.Failure != "" {
+		return g
+	}
+	word, detail, _ := strings.Cut(g.Reason, ": ")
+	if failure := report.GapFailure(word); slices.Contains(fixable, failure) || failure == report.FailureTooLarge {
+		return New(g.Wanted, failure, detail, g.Costs, g.Fix)
+	}
+	return New(g.Wanted, report.FailureInsufficient, g.Reason, g.Costs, g.Fix)
+}
 
 // Log holds each gap once, by what was wanted. Its zero value is empty.
 type Log struct {
 	byWanted map[string]report.Gap
 }
 
-// AddError notes that wanted (a path in the bundle, or an API field) could not be
-// used. A file known not to exist on the node is knowledge, not a gap; use
-// AddText where its absence narrows the verdict all the same.
+// Add notes a gap, unless there already is one for what it wanted.
+func (g *Log) Add(gap report.Gap) {
+	if g.byWanted == nil {
+		g.byWanted = map[string]report.Gap{}
+	}
+	if _, known := g.byWanted[gap.Wanted]; !known {
+		g.byWanted[gap.Wanted] = decoded(gap)
+	}
+}
+
+// AddError notes that wanted could not be read. A file that is known not to exist is no gap;
+// use AddFailure where its absence limits the answer anyway.
 func (g *Log) AddError(wanted string, err error, costs, fix string) {
 	if err == nil || errors.Is(err, fs.ErrNotExist) {
 		return
 	}
-	reason := snapshot.Reason(err)
-	var gap *snapshot.GapError
+	var detail string
+	var recorded *snapshot.GapError
 	switch {
-	case errors.As(err, &gap):
-		if gap.Detail != "" {
-			reason += ": " + gap.Detail
-		}
+	case errors.As(err, &recorded):
+		detail = recorded.Detail
 	case !errors.Is(err, snapshot.ErrNotCollected):
-		reason += ": " + err.Error()
+		detail = err.Error()
 	}
-	g.AddText(wanted, reason, costs, fix)
+	g.AddFailure(wanted, report.GapFailure(snapshot.Reason(err)), detail, costs, fix)
 }
 
-// AddText notes a gap whose reason is already in words.
+// AddFailure notes why wanted is missing.
+func (g *Log) AddFailure(wanted string, failure report.GapFailure, detail, costs, fix string) {
+	g.Add(New(wanted, failure, detail, costs, fix))
+}
+
+// AddText notes data that was read but is insufficient, for a reason in words. A reason that starts
+// with a [report.GapFailure], as in the JSON output, counts as that failure.
 func (g *Log) AddText(wanted, reason, costs, fix string) {
-	if g.byWanted == nil {
-		g.byWanted = map[string]report.Gap{}
-	}
-	if _, known := g.byWanted[wanted]; !known {
-		g.byWanted[wanted] = report.Gap{Wanted: wanted, Reason: reason, Costs: costs, Fix: fix}
-	}
+	g.Add(report.Gap{Wanted: wanted, Reason: reason, Costs: costs, Fix: fix})
 }
 
 // Join notes the gaps of another log.
 func (g *Log) Join(other *Log) {
 	for _, gap := range other.byWanted {
-		g.AddText(gap.Wanted, gap.Reason, gap.Costs, gap.Fix)
+		g.Add(gap)
 	}
 }
 
 // List returns the gaps in the order of what was wanted.
 func (g *Log) List() []report.Gap {
 	out := make([]report.Gap, 0, len(g.byWanted))
-	for _, gap := range g.byWanted {
-		out = append(out, gap)
+	for _, wanted := range slices.Sorted(maps.Keys(g.byWanted)) {
+		out = append(out, g.byWanted[wanted])
 	}
-	sort.Slice(out, func(i, j int) bool { return out[i].Wanted < out[j].Wanted })
 	return out
+}
+
+// Without returns the gaps that have none of the sources.
+func Without(gaps []report.Gap, sources ...report.GapSource) []report.Gap {
+	return slices.DeleteFunc(slices.Clone(gaps), func(g report.Gap) bool { return slices.Contains(sources, decoded(g).Source) })
+}
+
+// OfCluster are the gaps that nothing read on a node closes.
+func OfCluster(gaps []report.Gap) []report.Gap {
+	return slices.DeleteFunc(slices.Clone(gaps), func(g report.Gap) bool { return decoded(g).Access.OnNode() })
 }

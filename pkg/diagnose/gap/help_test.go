@@ -48,3 +48,36 @@ func TestGapsOfTheCluster(t *testing.T) {
 		t.Error("the gaps of the report changed")
 	}
 }
+
+func TestHelpRanksGapsByTheAnswer(t *testing.T) {
+	var log Log
+	log.AddFailure("nodes/n1/kernel.log", report.FailureForbidden, "dmesg", "the victim", "--privileged")
+	for _, file := range []string{"cpu_manager_state", "memory_manager_state"} {
+		log.AddFailure("nodes/n1/root/var/lib/kubelet/"+file, report.FailureForbidden, "denied", "the assignments", "the debug pod")
+	}
+	for code, want := range map[report.Code]string{
+		report.ContainerMemoryLimitOOM: "kernel log: needs --privileged",
+		report.NUMASplit:               "kubelet checkpoints: denied",
+		report.CPUQuotaThrottled:       "kubelet checkpoints: denied", // it reads neither, so the most gaps count
+	} {
+		if got := HelpFor(code, log.List()); got != want {
+			t.Errorf("%s: %q, want %q", code, got, want)
+		}
+	}
+}
+
+func TestEveryGroupWithRulesNamesItsSources(t *testing.T) {
+	for _, e := range report.Catalogue() {
+		if e.Group != report.GroupEvidence && len(readBy[e.Group]) == 0 {
+			t.Fatalf("group %s of %s reads no source", e.Group, e.Code)
+		}
+	}
+}
+
+// Only the typed fields decide, whatever the words of the detail are.
+func TestDetailIsNotParsed(t *testing.T) {
+	g := New("nodes/n1/configz.json", report.FailureInsufficient, "Forbidden: is a value in it", "the policy", "a fix")
+	if g.Source != report.SourceKubeletConfig || g.Access != report.AccessKubelet || Help([]report.Gap{g}) != "" {
+		t.Errorf("%+v has the help %q", g, Help([]report.Gap{g}))
+	}
+}

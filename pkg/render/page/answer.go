@@ -48,7 +48,7 @@ func (d *writer) answer(s section, v render.View) {
 		d.labelled("Missing", a.Unread)
 	}
 	if a.Proof != "" {
-		d.labelled("Evidence", string(a.Confidence)+": "+a.Proof)
+		d.labelled("Evidence", render.ConfidenceText(a.Confidence, a.CauseConfidence)+": "+a.Proof)
 	}
 	if a.Code != "" {
 		d.Put(markup.P, string(a.Code), markup.Class.Is("code"))

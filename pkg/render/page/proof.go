@@ -51,7 +51,7 @@ func (d *writer) finding(f report.Finding, v render.View) {
 	d.Text(" " + sentence(v.Subject(f), render.HeadlineOf(f)) + " ")
 	d.Put(markup.Span, string(f.Code), markup.Class.Is("code"))
 	d.Text(" ")
-	d.Put(markup.Span, string(f.Confidence), markup.Class.Is("remark"))
+	d.Put(markup.Span, render.ConfidenceText(f.Confidence, f.CauseConfidence), markup.Class.Is("remark"))
 	d.Shut()
 	d.Put(markup.P, f.Summary)
 	d.evidence(v.Evidence(f), string(f.Code))

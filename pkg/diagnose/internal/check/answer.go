@@ -24,7 +24,7 @@ func AnswerAt(findings []report.Finding, lead int, gaps []report.Gap) *report.An
 	out := &report.Answer{
 		State: f.Happened(), Title: f.Heading(), Subject: subjectText(f.Subject), Headline: strings.TrimPrefix(HeadlineOf(f), f.Subject.Container+" "),
 		Code: f.Code, Reason: f.Reason, Role: f.Plays(), Confidence: f.Confidence, CauseConfidence: f.CauseConfidence,
-		Proof: Proof(f.Because), Figures: f.Figures, Fix: FixOf(f.Remedies), Unread: gap.Help(gaps),
+		Proof: Proof(f.Because), Figures: f.Figures, Fix: FixOf(f.Remedies), Unread: gap.HelpFor(f.Code, gaps),
 	}
 	for i, other := range findings {
 		if i != lead && other.Severity != report.Info {

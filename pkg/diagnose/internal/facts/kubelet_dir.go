@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/kubeletdir"
-	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
 // KubeletDir is the kubelet's root directory unless --root-dir names another, as a bundle has it.
@@ -45,7 +45,7 @@ func (n *Node) readLoggedDir() string {
 // exist the kubelet's root directory is another.
 func (n *Node) lackState(path string, err error, used bool, costs string) {
 	if used && errors.Is(err, fs.ErrNotExist) {
-		n.Gaps.AddText(n.FilePath(path), snapshot.ReasonNotFound+": the kubelet uses a different root directory (--root-dir), such as /var/lib/k0s/kubelet of k0s", costs,
+		n.Gaps.AddFailure(n.FilePath(path), report.FailureNotFound, "the kubelet uses a different root directory (--root-dir), such as /var/lib/k0s/kubelet of k0s", costs,
 			"collect the files of the kubelet's --root-dir")
 		return
 	}

@@ -211,7 +211,7 @@ func (n *Node) readTree() {
 	}
 	const costs, fix = "limits and counters of the kernel: throttling, memory, kills", "the debug pod, or exec into the container"
 	if errors.Is(n.TreeErr, fs.ErrNotExist) {
-		n.Gaps.AddText(n.FilePath("sys/fs/cgroup"), "NotFound: there is no kubepods cgroup", costs, fix)
+		n.Gaps.AddFailure(n.FilePath("sys/fs/cgroup"), report.FailureNotFound, "there is no kubepods cgroup", costs, fix)
 	}
 	n.Gaps.AddError(n.FilePath("sys/fs/cgroup"), n.TreeErr, costs, fix)
 }

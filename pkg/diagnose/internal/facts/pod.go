@@ -111,14 +111,23 @@ func ContainersOf(pod *corev1.Pod) []Container {
 // Containers are those of the pod.
 func (c *Pod) Containers() []Container { return ContainersOf(c.Object) }
 
-// OwnLimit is whose limit it is that a container names itself.
-const OwnLimit = "its own"
+// LimitOwner is where the limit that bounds a container comes from.
+type LimitOwner int
 
-// DefaultLimit is whose limit it is that a LimitRange gave a container without one.
-const DefaultLimit = "its namespace's default"
+// Owners of a limit.
+const (
+	PodLimit     LimitOwner = iota // the pod's spec.resources
+	OwnLimit                       // the container's spec
+	DefaultLimit                   // a LimitRange's default
+)
 
-// OfContainer says whether such a limit is a container's, not the pod's.
-func OfContainer(whose string) bool { return whose == OwnLimit || whose == DefaultLimit }
+// String is the possessive that precedes "limit" in a sentence about the container.
+func (o LimitOwner) String() string {
+	return [...]string{PodLimit: "the pod's", OwnLimit: "its own", DefaultLimit: "its namespace's default"}[o]
+}
+
+// OfContainer reports whether the limit is a container's, not the pod's.
+func OfContainer(whose LimitOwner) bool { return whose != PodLimit }
 
 // defaultLimit says whether the API server took the limit from a LimitRange.
 func (c *Pod) defaultLimit(container string, resource corev1.ResourceName) bool {
@@ -147,7 +156,7 @@ func (c *Pod) byLimitRange(container string, resource corev1.ResourceName, kind 
 // LimitField names the field that bounds a container, and whose limit that is: its
 // own, or the pod's where it names none. The kubelet then writes the pod's to the
 // container's cgroup as well (kubelet 1.34 and later, getCPULimit and getMemoryLimit).
-func (c *Pod) LimitField(name string, resource corev1.ResourceName) (field, whose string) {
+func (c *Pod) LimitField(name string, resource corev1.ResourceName) (field string, whose LimitOwner) {
 	field = fmt.Sprintf("limits.%s of container %s", resource, name)
 	if c.defaultLimit(name, resource) {
 		return field, DefaultLimit
@@ -161,7 +170,7 @@ func (c *Pod) LimitField(name string, resource corev1.ResourceName) (field, whos
 			return field, OwnLimit
 		}
 	}
-	return fmt.Sprintf("the pod's spec.resources.limits.%s", resource), "the pod's"
+	return fmt.Sprintf("the pod's spec.resources.limits.%s", resource), PodLimit
 }
 
 func StatusOf(statuses []corev1.ContainerStatus, name string) *corev1.ContainerStatus {

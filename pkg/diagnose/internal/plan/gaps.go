@@ -24,7 +24,7 @@ func (s *search) noteGaps(now placement.Size, last *outcome, plan *report.Plan) 
 		if file := "cluster/" + list.name + ".json"; list.err != nil && list.needed {
 			costs := "nothing was simulated without the list of all " + list.name
 			c.Gaps.AddError(file, list.err, costs, "list "+list.name)
-			c.Gaps.AddText(file, "NotFound", costs, "list "+list.name) // AddError takes an absent file for no gap
+			c.Gaps.AddFailure(file, report.FailureNotFound, "", costs, "list "+list.name) // AddError takes an absent file for no gap
 		}
 	}
 	if !s.start.Simulated {

@@ -238,7 +238,7 @@ func (c Claim) MissingClass(n *facts.Node) string {
 func noteListGap(n *facts.Node, list string, err error, costs, permission string) {
 	file := "cluster/" + list + ".json"
 	if err = cmp.Or(err, n.Snap.Partial(file)); err == nil || errors.Is(err, fs.ErrNotExist) {
-		n.Gaps.AddText(file, snapshot.ReasonNotCollected, costs, permission)
+		n.Gaps.AddFailure(file, report.FailureNotCollected, "", costs, permission)
 		return
 	}
 	n.Gaps.AddError(file, err, costs, permission)

@@ -10,7 +10,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/internal/deviceplugin"
-	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
 // NoteDeviceGaps names why the positions of a resource's devices are unknown.
@@ -18,7 +18,7 @@ func (n *Node) NoteDeviceGaps(resources []string) {
 	costs, file := "the NUMA nodes of "+check.Join(resources), n.FilePath(deviceplugin.CheckpointPath)
 	switch err := n.plugins().err; {
 	case errors.Is(err, fs.ErrNotExist):
-		n.Gaps.AddText(file, snapshot.ReasonNotFound+": the node has no checkpoint of the device manager", costs, "")
+		n.Gaps.AddFailure(file, report.FailureNotFound, "the node has no checkpoint of the device manager", costs, "")
 	case err != nil && facts.IsAbsent(err):
 		n.Gaps.AddError(file, err, costs, "the debug pod")
 	case err != nil:

@@ -33,7 +33,7 @@ func (c *Cluster) Annotate(all []PodAnnotation, r report.Remedy) report.Remedy {
 
 		w, _ := c.WorkloadOf(a.Pod)
 		switch {
-		case ControllerOf(a.Pod) == "", w.Template != nil && w.Template.Annotations[a.Key] == a.Value:
+		case !ControllerOf(a.Pod).Exists(), w.Template != nil && w.Template.Annotations[a.Key] == a.Value:
 			continue
 		case w.rollsOut():
 			var value any
@@ -46,7 +46,7 @@ func (c *Cluster) Annotate(all []PodAnnotation, r report.Remedy) report.Remedy {
 			}
 			restarted = append(restarted, w.Object.String())
 		default:
-			unreached = append(unreached, check.Cut(ControllerOf(a.Pod), 120))
+			unreached = append(unreached, check.Cut(ControllerOf(a.Pod).String(), 120))
 		}
 		if source := w.source(); source != "" && len(sources) < MostNamed {
 			sources = append(sources, source)

@@ -270,8 +270,7 @@ func (n *Node) replicated(namespace string, names []string) bool {
 		if pod == nil {
 			return false
 		}
-		kind, _, _ := strings.Cut(ControllerOf(pod), " ")
-		return !slices.Contains([]string{"ReplicaSet", "StatefulSet", "ReplicationController", "Rollout"}, kind)
+		return !slices.Contains([]string{"ReplicaSet", "StatefulSet", "ReplicationController", "Rollout"}, ControllerOf(pod).Kind)
 	})
 }
 

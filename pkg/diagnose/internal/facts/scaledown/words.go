@@ -74,14 +74,22 @@ const MostPods = 8
 // MostNamed is how many of the other nodes a folded finding quotes.
 const MostNamed = 5
 
-// ControllerOf names what makes a pod, "" where nothing does.
-func ControllerOf(pod *corev1.Pod) string {
+// PodController is the object that creates a pod.
+type PodController struct{ Kind, Name string }
+
+// Exists is false for a pod without a controller.
+func (c PodController) Exists() bool { return c != PodController{} }
+
+func (c PodController) String() string { return strings.TrimSpace(c.Kind + " " + c.Name) }
+
+// ControllerOf returns the pod's controller, or the zero value.
+func ControllerOf(pod *corev1.Pod) PodController {
 	for _, o := range pod.OwnerReferences {
 		if o.Controller != nil && *o.Controller {
-			return o.Kind + " " + o.Name
+			return PodController{o.Kind, o.Name}
 		}
 	}
-	return ""
+	return PodController{}
 }
 
 // ImageTag is the tag of an image reference, "" without one.

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -69,11 +68,9 @@ func (sim Simulator) WhatIf(s *snapshot.Snapshot, t Template, nodes []string, o 
 		}
 		answers = append(answers, nodeAnswer{fact, findings, q.changes, q.prospect()})
 		r.WhatIf = append(r.WhatIf, fact)
-		for _, gap := range n.Gaps.List() {
-			// What the cgroups hold does not bear on admission.
-			if !strings.Contains(gap.Wanted, "/sys/fs/cgroup") && !strings.HasSuffix(gap.Wanted, "/events.json") {
-				gaps.AddText(gap.Wanted, gap.Reason, gap.Costs, gap.Fix)
-			}
+		// Admission depends on neither cgroups nor events.
+		for _, g := range gap.Without(n.Gaps.List(), report.SourceCgroupTree, report.SourceCgroupFile, report.SourceEvents) {
+			gaps.Add(g)
 		}
 		versions := q.changed.Versions()
 		switch {

@@ -164,7 +164,7 @@ func (c *Pod) readPressure(w *Contention) bool {
 		if l.RateErr == nil && l.Rate.UsedCPUs >= runnableShare {
 			costs := "whether " + l.Label() + " waits for a CPU that others use"
 			if errors.Is(err, fs.ErrNotExist) {
-				c.Gaps.AddText(c.FilePath(file), "NotFound: the kernel keeps no pressure stall information", costs, "boot with psi=1")
+				c.Gaps.AddFailure(c.FilePath(file), report.FailureNotFound, "the kernel keeps no pressure stall information", costs, "boot with psi=1")
 			}
 			c.Gaps.AddError(c.FilePath(file), err, costs, "boot with psi=1")
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -64,7 +65,7 @@ type quotaVerdict struct {
 	throttle  cgroup.Throttle
 	sampled   bool // not the totals of the cgroup's life
 	// whose says whether the limit is the container's own or the pod's.
-	whose      string
+	whose      facts.LimitOwner
 	confidence report.Confidence
 	threads    runtimeThreads
 }

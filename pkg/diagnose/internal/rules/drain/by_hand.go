@@ -57,8 +57,8 @@ func Evidence(p drain.Plan) []report.Evidence {
 }
 
 func controllerText(pod *corev1.Pod) string {
-	if owner := scaledown.ControllerOf(pod); owner != "" {
-		return owner
+	if owner := scaledown.ControllerOf(pod); owner.Exists() {
+		return owner.String()
 	}
 	return "(no controller)"
 }

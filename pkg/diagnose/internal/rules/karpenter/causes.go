@@ -110,15 +110,15 @@ func (c *Cluster) pdbName(key string) string {
 
 // ownerName groups pods that run to completion by the kind of their owner, since each has another one.
 func ownerName(pod *corev1.Pod) string {
-	if kind, _, owned := strings.Cut(scaledown.ControllerOf(pod), " "); owned && runsToCompletion(pod) {
-		return check.Cut(kind, 60) + " pods in " + pod.Namespace
+	if c := scaledown.ControllerOf(pod); c.Exists() && runsToCompletion(pod) {
+		return check.Cut(c.Kind, 60) + " pods in " + pod.Namespace
 	}
 	return scaledown.WorkloadName(pod)
 }
 
 // runsToCompletion reports whether evicting the pod loses its work, as with a Job or a CI runner.
 func runsToCompletion(pod *corev1.Pod) bool {
-	return pod.Spec.RestartPolicy == corev1.RestartPolicyNever || pod.Spec.RestartPolicy == corev1.RestartPolicyOnFailure || strings.HasPrefix(scaledown.ControllerOf(pod), "Job ")
+	return pod.Spec.RestartPolicy == corev1.RestartPolicyNever || pod.Spec.RestartPolicy == corev1.RestartPolicyOnFailure || scaledown.ControllerOf(pod).Kind == "Job"
 }
 
 func (n *nodeCase) drifted() bool {

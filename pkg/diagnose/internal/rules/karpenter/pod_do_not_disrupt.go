@@ -101,7 +101,7 @@ func (n *nodeCase) unprotect(pods []*corev1.Pod) []report.Remedy {
 		case disruption.IsStaticPod(pod):
 			manual = append(manual, report.Remedy{Summary: fmt.Sprintf("Remove the annotation from the manifest of static pod %s on the node.", name),
 				Effect: "this pod no longer blocks its node", Cautions: report.Warn(report.CautionNote, "The kubelet recreates the pod when its manifest changes.")})
-		case scaledown.ControllerOf(pod) == "": // see bare-pod-lost, which advises the annotation
+		case !scaledown.ControllerOf(pod).Exists(): // see bare-pod-lost, which advises the annotation
 			manual = append(manual, report.Remedy{Summary: fmt.Sprintf("Run pod %s under a controller, then remove the annotation. Without a controller the pod is lost with its node.", name),
 				Effect: "this pod no longer blocks its node"})
 		case runsToCompletion(pod):

@@ -92,9 +92,9 @@ func recordedEvent(events []podEvent, recorded time.Time) (found podEvent, ok bo
 // CronJob names after itself and a number, the CronJob as the name has it.
 func maker(pod *corev1.Pod) string {
 	c := scaledown.ControllerOf(pod)
-	job, isJob := strings.CutPrefix(c, "Job ")
+	job, isJob := c.Name, c.Kind == "Job"
 	if i := strings.LastIndex(job, "-"); isJob && i > 0 && len(job)-i > 8 && strings.Trim(job[i+1:], "0123456789") == "" {
-		return c + " (of CronJob " + job[:i] + ", by its name)"
+		return c.String() + " (of CronJob " + job[:i] + ", by its name)"
 	}
-	return c
+	return c.String()
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/exits"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memcg"
 	"github.com/noderes/kubectl-noderes/pkg/report"
-	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
 // memoryHealthy says what was checked of a pod's memory and the numbers that
@@ -114,7 +113,7 @@ func memoryWell(c *facts.Pod, name string, g cgroup.Group) (string, []report.Evi
 	if err != nil {
 		path := c.FilePath(g.File("memory.max"))
 		if c.ExitedInSample(name) {
-			c.Gaps.AddText(path, snapshot.ReasonNotFound, "container "+name+" exited while it was measured", "run this again")
+			c.Gaps.AddFailure(path, report.FailureNotFound, "", "container "+name+" exited while it was measured", "run this again")
 		}
 		c.Gaps.AddError(path, err, "how close container "+name+" is to its memory limit", "")
 		return "", nil, false
