@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync"
 	"testing"
 
 	"k8s.io/klog/v2"
@@ -51,8 +52,11 @@ func TestConventions(t *testing.T) {
 }
 
 func TestRequestsAreLogged(t *testing.T) {
+	var mu sync.Mutex // the plugin sends requests concurrently
 	agents := map[string]bool{}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		mu.Lock()
+		defer mu.Unlock()
 		agents[r.UserAgent()] = true
 		http.NotFound(w, r)
 	}))
@@ -71,7 +75,8 @@ func TestRequestsAreLogged(t *testing.T) {
 		_, _ = flags.Set("v", "0"), flags.Set("logtostderr", "true")
 	}()
 	run(t, ExitError, "explain", "pod", "web-0", "-n", "shop", "--server", server.URL, "--access=api", "-v=6")
-	klog.Flush()
+	server.Close() // waits for the handlers of canceled requests
+	klog.SetOutput(os.Stderr)
 	if !strings.Contains(log.String(), "/api/v1/namespaces/shop/pods/web-0") {
 		t.Errorf("logged: %s", log.String())
 	}

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -37,9 +38,12 @@ func TestSum(t *testing.T) {
 	pod.Containers[0].Lives = append(pod.Containers[0].Lives, past.Life{Start: ago(begin), Anon: past.Held(100), Use: past.Always(0.25), Throttled: past.Always(0.1), Waiting: past.Always(0.2)})
 	world := past.World{Pods: []past.Pod{pod}, Every: time.Minute}
 	server := past.Server(world.Scrape(ago(24*7+1), noon))
+	var mu sync.Mutex // queries run concurrently
 	most := 0
 	counted := Server{Name: "a test", Get: func(ctx context.Context, path string, query url.Values) ([]byte, error) {
 		data, err := server.Get(ctx, path, query)
+		mu.Lock()
+		defer mu.Unlock()
 		most = max(most, len(data))
 		return data, err
 	}}
