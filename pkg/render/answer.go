@@ -59,7 +59,7 @@ func (p *page) answer(r report.Report, others ...report.Metadata) {
 		}
 		overflows := p.rows(text) > screenLines
 		fits := p.style.Width < answerWidth || strings.Count(text, "\n") <= most && !overflows
-		drop := leastImportant(a.Figures)
+		drop := leastImportant(a.Figures, overflows)
 		// Rows are dropped in this order. The cause, the fix and its warning never are.
 		switch {
 		case fits:
@@ -76,10 +76,24 @@ func (p *page) answer(r report.Report, others ...report.Metadata) {
 			pool := *r.Pool
 			pool.Causes, r.Pool = nil, &pool
 			continue
+		default:
+			text = withoutBlankLines(text, p.rows(text)-screenLines)
 		}
 		p.out.WriteString(text)
 		return
 	}
+}
+
+// withoutBlankLines removes the last n blank lines. If there are fewer, the text cannot fit anyway and keeps them all.
+func withoutBlankLines(text string, n int) string {
+	if strings.Count(text, "\n\n") < n {
+		return text
+	}
+	for range n {
+		at := strings.LastIndex(text, "\n\n")
+		text = text[:at] + text[at+1:]
+	}
+	return text
 }
 
 func isStrip(f report.Figure) bool { return f.Marks != "" }
@@ -96,11 +110,13 @@ func (p *page) rows(text string) (rows int) {
 const leastFigures = 2
 
 // leastImportant is the index of the figure to drop first, or -1. The first figure, essential ones and the rows of a map stay.
-func leastImportant(figures []report.Figure) int {
+// So do bars that are compared with each other, unless the screen overflows.
+func leastImportant(figures []report.Figure, overflows bool) int {
 	drop := -1
 	for i, f := range figures {
 		partOfMap := isStrip(f) && (len(figures) > 2 || isStrip(figures[0]))
-		if i > 0 && !f.Essential() && !partOfMap && (drop < 0 || f.Rank() >= figures[drop].Rank()) {
+		compared := i > 0 && f.Share != nil && figures[i-1].Share != nil && !overflows
+		if i > 0 && !f.Essential() && !partOfMap && !compared && (drop < 0 || f.Rank() >= figures[drop].Rank()) {
 			drop = i
 		}
 	}

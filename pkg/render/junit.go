@@ -81,8 +81,8 @@ func testsOf(r report.Report) []testCase {
 			subject = whoOf(r.Scan.Rows[i])
 		}
 		t := testCase{name: string(f.Code) + " " + subject, kind: string(f.Severity), failure: f.Heading() + ": " + headlineOf(f), text: f.Summary}
-		if len(f.Remedies) > 0 {
-			t.text += "\n" + f.Remedies[0].Summary + warning("\n", f.Remedies[0].Caution) + "\n" + f.Remedies[0].Command
+		if fix := fixAt(r, i); fix != nil {
+			t.text += "\n" + fix.Summary + warning("\n", fix.Caution) + "\n" + fix.Command
 		}
 		out = append(out, t)
 	}
@@ -107,6 +107,21 @@ func testsOf(r report.Report) []testCase {
 		out = append(out, testCase{name: "no problems"})
 	}
 	return out
+}
+
+// fixAt is the fix of a finding: that of the answer made from it, or else its first remedy.
+func fixAt(r report.Report, i int) *report.Fix {
+	f, a := r.Findings[i], r.Answer
+	if r.Scan != nil {
+		a = r.Scan.Rows[i].Answer
+	}
+	switch {
+	case a != nil && a.Fix != nil && (f.Lead || r.Scan != nil):
+		return a.Fix
+	case len(f.Remedies) > 0:
+		return &report.Fix{Summary: f.Remedies[0].Summary, Command: f.Remedies[0].Command, Caution: f.Remedies[0].Caution}
+	}
+	return nil
 }
 
 // warning is a fix's warning after a separator, "" if it has none.

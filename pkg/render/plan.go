@@ -262,8 +262,8 @@ func planApplied(r report.Report) (lines []string) {
 func planWarnings(r report.Report, withGaps bool) []string {
 	lines := planApplied(r)
 	for i, step := range r.Plan.Steps {
-		for _, caution := range step.Cautions {
-			lines = append(lines, fmt.Sprintf("Step %d: %s", i+1, caution))
+		if len(step.Cautions) > 0 {
+			lines = append(lines, fmt.Sprintf("Step %d: %s", i+1, strings.Join(step.Cautions, " ")))
 		}
 	}
 	for _, g := range r.Gaps {

@@ -49,15 +49,26 @@ func TestCauseAndWarningStayOnAFullScreen(t *testing.T) {
 	r := killedReport(1)
 	long := strings.Repeat("filler ", 25)
 	r.Answer.Figures = []report.Figure{{Name: "usage", Text: "measured"}, {Name: "note", Text: long}, {Name: "map", Marks: "##.."}, report.FigureCause.Row("the real cause")}
-	r.Answer.Fix.Summary = strings.Repeat(long, 5)
-	text := answerText(t, r, Style{Width: 80})
-	for _, want := range []string{"measured", "the real cause", r.Answer.Fix.Caution} {
-		if !strings.Contains(text, want) {
-			t.Errorf("no %q in\n%s", want, text)
+	for _, length := range []int{5, 6} { // the longer one fits only without blank lines
+		r.Answer.Fix.Summary = strings.Repeat(long, length)
+		text := answerText(t, r, Style{Width: 80})
+		for _, want := range []string{"measured", "the real cause", r.Answer.Fix.Caution} {
+			if !strings.Contains(text, want) {
+				t.Errorf("no %q in\n%s", want, text)
+			}
+		}
+		if strings.Contains(text, "Note") || strings.Count(text, "\n") > screenLines {
+			t.Errorf("too long:\n%s", text)
 		}
 	}
-	if strings.Contains(text, "Note") || strings.Count(text, "\n") > screenLines {
-		t.Errorf("too long:\n%s", text)
+}
+
+func TestBarsStayTogether(t *testing.T) {
+	r, share := killedReport(1), 0.5
+	r.Answer.Figures = []report.Figure{{Name: "NUMA 0", Share: &share}, {Name: "NUMA 1", Share: &share}, report.FigureCause.Row("the cause")}
+	r.Answer.Fix.Summary = strings.Repeat("filler ", 70)
+	if text := answerText(t, r, Style{Width: 80}); !strings.Contains(text, "NUMA 1") {
+		t.Errorf("got\n%s", text)
 	}
 }
 

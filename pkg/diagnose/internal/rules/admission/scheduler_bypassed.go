@@ -88,8 +88,7 @@ func (c *podView) heldByEnded(f *report.Finding, why, short string) bool {
 // countsEnded names the versions of the kubelet that count pods too long.
 func (c *podView) countsEnded(f *report.Finding) {
 	if fault := c.Fault(facts.CountsEnded); fault != "" {
-		f.Figures = f.Figures[max(0, len(f.Figures)+1-mostFigures):]
-		f.Figures = append(f.Figures, report.Figure{Name: "version", Text: fault})
+		f.Figures = append(report.Figures(f.Figures).Top(report.MaxFigures-1), report.Figure{Name: "version", Text: fault})
 	}
 }
 

@@ -110,7 +110,7 @@ func nearLimitFinding(c *facts.Pod, m memcg.Group) (report.Finding, bool) {
 			check.Sentence(m.Who), atLeast, check.BothBytes(stuck), check.Percent(share), check.BothBytes(m.Limit.Bytes), check.Bytes(m.Limit.Bytes-min(stuck, m.Limit.Bytes))))
 	if !swapKnown {
 		f.Cap(report.Likely)
-		c.Gaps.AddText(c.FilePath(m.Group.File("memory.swap.max")), "NotCollected", "whether part of the memory can be swapped out", "")
+		c.Gaps.AddFailure(c.FilePath(m.Group.File("memory.swap.max")), report.FailureNotCollected, "", "whether part of the memory can be swapped out", "")
 	}
 	f.Because = append(f.Because, c.FileEvidence(m.Group.File("memory.max"), "", m.Limit.String(), m.Who))
 	f.Because = append(f.Because, statEvidence(c, m, "anon", anonMeans, "shmem", "tmpfs and shared memory", "kernel", "kernel memory",

@@ -341,7 +341,7 @@ func limitFromCounters(c *facts.Pod, e oomEvidence, v *oomVerdict) {
 			v.limit, v.why = limitContainer, "the OOM was counted in the pod, whose cgroup has no limit"
 		default:
 			v.limit, v.confidence, v.why = limitContainer, report.Likely, "the OOM was counted in the pod; memory.events.local would show whether the container or the pod limit was reached"
-			c.Gaps.AddText(c.FilePath(e.Slice.Group.File("memory.events.local")), "NotCollected", "whether the container limit or the pod limit was reached", "the debug pod")
+			c.Gaps.AddFailure(c.FilePath(e.Slice.Group.File("memory.events.local")), report.FailureNotCollected, "", "whether the container limit or the pod limit was reached", "the debug pod")
 			return
 		}
 		if otherVictimsOf(c, e, k) {

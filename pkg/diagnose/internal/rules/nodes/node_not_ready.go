@@ -270,7 +270,7 @@ func (n *Node) silent(cond corev1.NodeCondition, log kubeletLog, since string) r
 		f.Because = append(f.Because, facts.KubeletSays(log.lastError, "its last error"))
 	}
 	n.before(&f, cond)
-	n.Gaps.AddText("nodes/"+n.Name+"/kubelet.log", "NotCollected", "why the kubelet does not answer", "the kubelet's log, from the node itself")
+	n.Gaps.AddFailure("nodes/"+n.Name+"/kubelet.log", report.FailureNotCollected, "", "why the kubelet does not answer", "the kubelet's log, from the node itself")
 	if n.Object.Labels[karpenter.NodePoolLabel] != "" && n.At.Sub(cond.LastTransitionTime.Time) > repairedAfter {
 		f.Remedies = append([]report.Remedy{{Summary: "Delete the node; Karpenter then terminates the instance and launches another if needed. It removes NotReady nodes on its own only with the feature gate NodeRepair.",
 			Steps: change.Delete(change.Node(n.Name)), Cautions: report.Warn(report.CautionDataLoss, "Data on the node's local disk is lost.")}}, f.Remedies...)

@@ -202,7 +202,7 @@ func pidsFinding(c *facts.Pod, chain []pidsLevel, v pidsVerdict) report.Finding 
 	}
 	f.Because = check.Dedupe(append(f.Because, because...))
 	if !v.sure && v.refused && !v.local {
-		c.Gaps.AddText(c.FilePath(l.Group.File("pids.peak")), "NotCollected", "which of several PID limits was reached", "the debug pod")
+		c.Gaps.AddFailure(c.FilePath(l.Group.File("pids.peak")), report.FailureNotCollected, "", "which of several PID limits was reached", "the debug pod")
 	}
 	f.Remedies = []report.Remedy{{
 		Summary: "Check the container's threads for a leak: per-request thread pools, unreaped zombies or hanging probes.",
