@@ -283,8 +283,8 @@ func (c *tablePod) throttledMost(k cputime.Container) *report.TopThrottled {
 		if l.Group.Path == "/" || l.MaxErr == nil && l.Max.Max {
 			continue
 		}
-		t, sampled := l.RateOrLifetime()
-		ratio := t.Ratio
+		m := l.Measure()
+		ratio := m.Ratio
 		if out.Share != nil && ratio <= *out.Share {
 			continue
 		}
@@ -303,12 +303,9 @@ func (c *tablePod) throttledMost(k cputime.Container) *report.TopThrottled {
 		if level != cgroup.Container {
 			name = ""
 		}
-		out = report.TopThrottled{Share: &ratio, AtLeast: out.AtLeast, Level: string(level), Container: name, Cgroup: l.Group.Path, Over: report.OverLifetime}
-		if sampled {
-			out.Over = report.OverSample
-		}
-		if ratio == t.Ratio {
-			out.Throttled, out.Periods = &t.Throttled, &t.Periods
+		out = throttledCell(m, level, name, l.Group.Path, out.AtLeast)
+		if ratio != m.Ratio {
+			out.Share, out.Throttled, out.Periods = &ratio, nil, nil
 		}
 	}
 	if out.Share == nil {
@@ -318,6 +315,16 @@ func (c *tablePod) throttledMost(k cputime.Container) *report.TopThrottled {
 		out.Unlimited = true
 	}
 	return &out
+}
+
+// throttledCell shows a measurement. atLeast says that another cgroup of the row could not be measured.
+func throttledCell(m cputime.Measurement, level cgroup.Level, container, path string, atLeast bool) report.TopThrottled {
+	share, throttled, periods := m.Ratio, m.Throttled, m.Periods
+	out := report.TopThrottled{Share: &share, Throttled: &throttled, Periods: &periods, AtLeast: atLeast, Level: string(level), Container: container, Cgroup: path, Over: report.OverLifetime}
+	if m.Sampled() {
+		out.Over = report.OverSample
+	}
+	return out
 }
 
 // topMemory is the use of own, and of the groups what is fullest of what reclaim

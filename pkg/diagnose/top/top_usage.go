@@ -5,6 +5,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/nodepressure"
 	"github.com/noderes/kubectl-noderes/pkg/kubeletstats"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -162,16 +163,9 @@ func (u kubeletUse) throttled(c *tablePod, containers []string) *report.TopThrot
 		if !kubeletstats.Known(p.Last.Quota) {
 			continue
 		}
-		periods, over, ok := throttledOf(p)
-		if !ok {
-			out.AtLeast = true
-			continue
-		}
-		ratio := 0.0
-		if periods.all > 0 {
-			ratio = min(float64(periods.throttled)/float64(periods.all), 1)
-		}
-		if out.Share != nil && ratio <= *out.Share {
+		m := cputime.FromKubelet(p)
+		out.AtLeast = out.AtLeast || !m.HasBandwidth
+		if !m.HasBandwidth || out.Share != nil && m.Ratio <= *out.Share {
 			continue
 		}
 		level, container := cgroup.Container, name
@@ -180,8 +174,7 @@ func (u kubeletUse) throttled(c *tablePod, containers []string) *report.TopThrot
 				level = cgroup.Pod
 			}
 		}
-		out = report.TopThrottled{Share: &ratio, AtLeast: out.AtLeast, Throttled: &periods.throttled, Periods: &periods.all, Over: over,
-			Level: string(level), Container: container, Cgroup: p.Last.ID}
+		out = throttledCell(m, level, container, p.Last.ID, out.AtLeast)
 	}
 	if out.Share == nil {
 		if out.AtLeast || told == 0 {
@@ -204,22 +197,6 @@ func (u kubeletUse) repeats(c *tablePod, pod kubeletstats.Pair) string {
 		return ""
 	}
 	return all[0].Name
-}
-
-type countedPeriods struct{ throttled, all uint64 }
-
-// throttledOf counts the periods of the sample, else those since the cgroup was
-// made.
-func throttledOf(p kubeletstats.Pair) (countedPeriods, report.Window, bool) {
-	all, okAll := p.Growth(func(c kubeletstats.Counters) float64 { return c.Periods })
-	cut, okCut := p.Growth(func(c kubeletstats.Counters) float64 { return c.Throttled })
-	over := report.OverSample
-	if !okAll || !okCut {
-		all, cut, over = p.Last.Periods, p.Last.Throttled, report.OverLifetime
-	}
-	periods, ok := kubeletstats.Whole(all)
-	throttled, okThrottled := kubeletstats.Whole(cut)
-	return countedPeriods{throttled, periods}, over, ok && okThrottled
 }
 
 // memory is the use of own, and of the cgroups the one whose anonymous memory is

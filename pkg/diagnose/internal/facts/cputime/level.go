@@ -16,16 +16,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Thresholds of throttling (cgroup-and-oom, two-sample arithmetic).
-const (
-	// ThrottledShare of the periods is where throttling begins to be worth a
-	// finding: a convention of this project, not of the kernel.
-	ThrottledShare = 0.01
-	// ReachesQuota is the use of the quota from which the limit itself, not a
-	// burst, is what holds a container back.
-	ReachesQuota = 0.95
-)
-
 // mostActive is how much longer than the sample its periods may add up to: files
 // of one sample are read one after the other.
 const mostActive = 1.5
@@ -53,6 +43,8 @@ type Level struct {
 	RateErr error
 
 	Lifetime cgroup.Throttle // since the group was made; Periods 0 if unknown
+
+	node *facts.Node
 }
 
 // ErrNoSample means that there is only one reading of the counters.
@@ -61,34 +53,52 @@ var ErrNoSample = errors.New("no second sample")
 // Limited says whether the level has a quota.
 func (l *Level) Limited() bool { return (l.MaxErr == nil || l.Assumed) && !l.Max.Max }
 
-// Throttles says whether the level throttles, by the sample where there is
-// one. sure is false where the reading is a life's total or the sample short.
-func (l *Level) Throttles() (yes, sure bool) {
-	t, sampled := l.RateOrLifetime()
-	if t.Periods < cgroup.LeastPeriods || l.QuietNow() {
-		return false, false
+// Measure is the level's sample, or its totals if there is no sample or the sample fell between two bursts.
+// It has no counters if the two readings contradict each other.
+func (l *Level) Measure() Measurement {
+	if errors.Is(l.RateErr, ErrNoSample) || l.missedBursts() {
+		return l.Totals()
 	}
-	return Significant(t), sampled && t.Periods >= cgroup.SurePeriods && !l.Assumed
+	if l.RateErr != nil {
+		return l.measurement(Lifetime, cgroup.Throttle{})
+	}
+	m := l.measurement(Sample, l.Rate)
+	if m.Periods >= cgroup.SurePeriods && !l.Assumed {
+		m.Ceiling = report.Proven
+	}
+	return m
 }
 
-// QuietNow reports that the level's only counters are totals of its life, and that PSI shows no recent wait.
-// A throttled thread counts as waiting, so the throttling in those totals is over.
-func (l *Level) QuietNow() bool {
-	if !errors.Is(l.RateErr, ErrNoSample) {
+// Totals measures the level since its cgroup was created.
+func (l *Level) Totals() Measurement {
+	m := l.measurement(Lifetime, l.Lifetime)
+	m.Stopped = m.Throttled > 0 && l.noRecentWait()
+	return m
+}
+
+func (l *Level) measurement(w Window, t cgroup.Throttle) Measurement {
+	return Measurement{Throttle: t, Max: l.Max, Window: w, Ceiling: report.Likely, Level: l, Evidence: func() []report.Evidence { return l.evidence(t, w == Sample) }}
+}
+
+// missedBursts reports that the sample has too few periods to clear a container whose totals show recurring throttling.
+func (l *Level) missedBursts() bool {
+	if l.Kind != cgroup.Container || !l.Limited() || l.RateErr != nil || l.Rate.Periods >= cgroup.LeastPeriods {
 		return false
 	}
+	life := l.Lifetime
+	beyondStartup := float64(life.Throttled)*float64(l.Max.Period) >= float64(BeyondStartup.Microseconds())
+	// A throttled period spends about one quota. With less usage than that, the periods were counted before the limit was raised.
+	sameQuota := float64(life.UsageUsec) >= 0.8*float64(life.Throttled)*float64(l.Max.Quota)
+	return Significant(life) && beyondStartup && sameQuota && !l.noRecentWait() && !resizedSince(l.node, cgroup.ParsePath(l.Group.Path).PodUID, time.Time{})
+}
+
+// noRecentWait reports that PSI shows no wait in the last minutes. A throttled thread counts as waiting.
+func (l *Level) noRecentWait() bool {
 	p, err := l.Group.Pressure("cpu")
 	return err == nil && p.Some != nil && p.Some.Total > 0 && max(p.Some.Avg10, p.Some.Avg60, p.Some.Avg300) < 0.1
 }
 
-// Significant reports whether throttling is worth a finding: not that of few periods whose waits were
-// a few milliseconds.
-func Significant(t cgroup.Throttle) bool {
-	const many, long = 0.05, 5000 // µs
-	return t.Ratio >= ThrottledShare && (t.Ratio >= many || t.ThrottledUsec == 0 || t.MeanStallUsec >= long)
-}
-
-// RateOrLifetime is the sample's rate, or the life's where there is no second sample.
+// RateOrLifetime is the counters as they were read: of the sample, or the totals if there is none. Judge throttling by [Level.Measure].
 func (l *Level) RateOrLifetime() (t cgroup.Throttle, sampled bool) {
 	if l.RateErr == nil {
 		return l.Rate, true
@@ -112,7 +122,7 @@ func (k *Container) Own() *Level { return k.Levels[0] }
 // hold, nil where nothing is written: counters without cpu.max are measured
 // against that.
 func ReadLevel(n *facts.Node, kind cgroup.Level, name string, g cgroup.Group, wants func() []cgroup.FileValues) *Level {
-	l := &Level{Kind: kind, Name: name, Group: g}
+	l := &Level{Kind: kind, Name: name, Group: g, node: n}
 	l.Stat, l.StatErr = g.CPUStat()
 	if l.Max, l.MaxErr = g.CPUMax(); l.MaxErr != nil && g.Path != "/" {
 		n.Gaps.AddError(n.FilePath(g.File("cpu.max")), l.MaxErr, "the effective CPU limit of "+string(kind)+" "+name, "")
@@ -181,7 +191,7 @@ func noteRateGap(n *facts.Node, l *Level) {
 	switch {
 	case l.RateErr != nil:
 		n.Gaps.AddText(file, l.RateErr.Error(), "how often "+l.Label()+" was throttled between the samples", "two new samples")
-	case l.Limited() && TooFew(l.Rate):
+	case l.Limited() && TooFew(l.Rate), l.missedBursts():
 		n.Gaps.AddText(file, fmt.Sprintf("%s in the sample, too few to judge", check.Plural(l.Rate.Periods, "period")),
 			"whether "+l.Label()+" is throttled", "a longer sample")
 	}
@@ -275,7 +285,10 @@ func (l *Level) Label() string {
 }
 
 // Evidence shows the quota and the counters of a level.
-func (l *Level) Evidence(n *facts.Node) []report.Evidence {
+func (l *Level) Evidence() []report.Evidence { return l.Measure().Evidence() }
+
+func (l *Level) evidence(t cgroup.Throttle, sampled bool) []report.Evidence {
+	n := l.node
 	var out []report.Evidence
 	if l.MaxErr == nil {
 		means := "no quota"
@@ -284,7 +297,6 @@ func (l *Level) Evidence(n *facts.Node) []report.Evidence {
 		}
 		out = append(out, n.FileEvidence(l.Group.File("cpu.max"), "", l.Max.String(), means))
 	}
-	t, sampled := l.RateOrLifetime()
 	if l.StatErr != nil {
 		return out
 	}

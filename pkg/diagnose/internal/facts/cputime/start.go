@@ -34,12 +34,12 @@ func BusyOf(c *facts.Pod, k facts.Container) (Busy, bool) {
 		if own.Name != k.Name || l.RateErr != nil {
 			continue
 		}
-		if l.Rate.Periods >= cgroup.LeastPeriods && Reason(l.Rate) == check.ReasonSustainedThrottling && !Intermittent(l.Rate) {
-			return Busy{"is throttled in " + check.Percent(l.Rate.Ratio) + " of CFS periods", l.Evidence(c.Node)}, true
+		if m := l.Measure(); m.Sampled() && m.Conclusive() && m.Reason() == check.ReasonSustainedThrottling && !m.Intermittent() {
+			return Busy{"is throttled in " + check.Percent(l.Rate.Ratio) + " of CFS periods", l.Evidence()}, true
 		}
 		waited, _ := c.GrowthOf(l.Group, facts.PressureSome)
 		if share := l.Rate.UsedCPUs + waited.Share(); share >= busyShare {
-			return Busy{busyText("runs or waits", share), l.Evidence(c.Node)}, true
+			return Busy{busyText("runs or waits", share), l.Evidence()}, true
 		}
 	}
 	return Busy{}, false

@@ -1,39 +1,10 @@
 package cputime
 
 import (
-	"fmt"
-
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
-
-// Classify says how a throttled container spends its quota, whether cgroup files or the kubelet counted it:
-// steadily or in bursts. It returns the code and the clause that explains it.
-func Classify(t cgroup.Throttle, quota, period uint64) (report.Code, string) {
-	used := check.Percent(t.UsedOfQuota) + " of the quota of those periods"
-	switch {
-	case Intermittent(t):
-		return report.CPUQuotaBurstThrottled, fmt.Sprintf("it ran in only %s of the time, and then used %s", check.Percent(t.ActiveShare), used)
-	case t.HasUsage && t.UsedOfQuota >= ReachesQuota:
-		return report.CPUQuotaThrottled, "usage reaches the limit (" + used + ")"
-	case !t.HasUsage && t.Ratio >= ReachesQuota:
-		return report.CPUQuotaThrottled, "nearly every period is throttled; how much of the quota was used was not read"
-	case !t.HasUsage:
-		return report.CPUQuotaBurstThrottled, "not every period is throttled: at times its threads spend the quota before the period ends; how much of it was used was not read"
-	case t.Ratio >= ReachesQuota:
-		return report.CPUQuotaThrottled, "nearly every period is throttled, with " + used + " used"
-	}
-	return report.CPUQuotaBurstThrottled, fmt.Sprintf("average usage is below the limit (%s): bursts spend the quota of %s before the period of %s ends",
-		used, check.Usec(float64(quota)), check.Usec(float64(period)))
-}
-
-// Intermittent reports that a container was idle for most of the sample. The kernel counts only the periods in which it runs, so
-// those alone would show it at its limit.
-func Intermittent(t cgroup.Throttle) bool {
-	return t.HasUsage && t.ActiveShare > 0 && t.ActiveShare < 0.4
-}
 
 // RequestDiffersFromUsage is the reason of a finding that nothing throttles a container, with a request to settle on in SettleFigure.
 const RequestDiffersFromUsage report.Reason = "RequestDiffersFromUsage"
@@ -41,23 +12,7 @@ const RequestDiffersFromUsage report.Reason = "RequestDiffersFromUsage"
 // SettleFigure names the figure with that request.
 const SettleFigure = "cpu"
 
-// ReasonOf tells by the share of throttled periods whether a limit slows a program enough to fail its probes.
-func ReasonOf(throttled float64) report.Reason {
-	if throttled >= 0.5 {
-		return check.ReasonSustainedThrottling
-	}
-	return check.ReasonOccasionalThrottling
-}
-
-// Reason is [ReasonOf] for a container that may stand at its limit. Its own and its pod's quota then each count about half of the periods.
-func Reason(t cgroup.Throttle) report.Reason {
-	if t.HasUsage && t.UsedOfQuota >= ReachesQuota {
-		return ReasonOf(2 * t.Ratio)
-	}
-	return ReasonOf(t.Ratio)
-}
-
-// HeldByQuota says whether the level has cut any period short; [Level.Throttles] says
+// HeldByQuota says whether the level has cut any period short; [Measurement.Throttles] says
 // whether enough of them to matter. known is false where its counters do not tell.
 func (l *Level) HeldByQuota() (held, known bool) {
 	t, sampled := l.RateOrLifetime()

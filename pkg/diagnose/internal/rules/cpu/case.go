@@ -38,10 +38,11 @@ var podOf = facts.OfPod(func(e *facts.Pod) *Pod {
 	return c
 })
 
-// Level and Container are the facts that all rules here read.
+// Level, Container and Measurement are the facts that all rules here read.
 type (
-	Level     = cputime.Level
-	Container = cputime.Container
+	Level       = cputime.Level
+	Container   = cputime.Container
+	Measurement = cputime.Measurement
 )
 
 // CPU is what is known of each container's CPU time.
@@ -51,7 +52,7 @@ func (c *Pod) CPU() []Container { return cputime.Containers(c.Pod) }
 func (c *Pod) throttledNow() bool {
 	for _, k := range c.CPU() {
 		for _, l := range k.Levels {
-			if yes, _ := l.Throttles(); yes {
+			if l.Measure().Throttles() {
 				return true
 			}
 		}

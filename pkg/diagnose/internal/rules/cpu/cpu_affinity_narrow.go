@@ -50,6 +50,7 @@ func cpuAffinityNarrow(c *Pod) []report.Finding {
 			fmt.Sprintf("The processes of container %s can run only on CPUs %s, although the cgroup has %s: they inherited the CPU affinity of %s, which started them.", k.Name, narrow, all, starter.Name),
 			c.FileEvidence(main.Dir()+"/status", "Cpus_allowed_list", main.CPUsAllowed, "of "+check.Clip(main.Name)),
 			c.FileEvidence(starter.Dir()+"/status", "Cpus_allowed_list", starter.CPUsAllowed, "of "+check.Clip(starter.Name)))
+		f.Harm = float64(all.Size() - narrow.Size())
 		f.Headline = fmt.Sprintf("runs on %d of %d CPUs, inherited from %s", narrow.Size(), all.Size(), starter.Name)
 		f.Figures = []report.Figure{{Name: "CPUs", Text: fmt.Sprintf("%s, from the CPUAffinity of %s", narrow, unit)}}
 		f.Remedies = []report.Remedy{{

@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cpulimit"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -36,7 +37,7 @@ func (l load) bundle(t *testing.T) *bundletest.Bundle {
 	b.Put("app", "cpuset.cpus.effective", "0-31")
 	b.Put("app", "pids.current", fmt.Sprint(max(len(l.process.Threads), 1)))
 	b.Processes("app", l.process)
-	b.Container("app").Env, b.Container("app").Resources.Limits[corev1.ResourceCPU] = l.env, cpuQuantity(l.limit)
+	b.Container("app").Env, b.Container("app").Resources.Limits[corev1.ResourceCPU] = l.env, cpulimit.Quantity(l.limit)
 	return b
 }
 
@@ -69,6 +70,7 @@ func TestCauseAndFirstFix(t *testing.T) {
 		"Go sized from the limit":              {load{2, 0.9, 90, 4, running("server", 10, 0), fromLimit}, "Bursts", []string{limit(4)}},
 		"Go whose work fewer cannot do":        {load{1.9, 1.2, 90, 4, running("server", 10, 0), nil}, "Bursts", []string{limit(4)}},
 		"Go below one CPU":                     {load{0.5, 0.2, 90, 4, running("server", 10, 0), nil}, "Bursts", []string{limit(4)}},
+		"Go sized by the node, below one CPU":  {load{0.1, 0.05, 150, 17, running("server", 40, 0), nil}, "TooManyThreads", []string{limit(1), env("GOMAXPROCS", 1)}},
 		"a numeric library":                    {load{4, 1, 60, 32, running("python3", 33, 0), nil}, "TooManyThreads", []string{env("OMP_NUM_THREADS", 4)}},
 		"a library's own variable":             {load{4, 1, 60, 16, running("python3", 17, 0), set("MKL_NUM_THREADS", "16")}, "TooManyThreads", []string{env("MKL_NUM_THREADS", 4)}},
 		"a pool for I/O":                       {load{1, 0.3, 60, 4, running("node", 20, 0), set("UV_THREADPOOL_SIZE", "16")}, "Bursts", []string{limit(4)}},

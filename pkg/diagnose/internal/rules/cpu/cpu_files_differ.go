@@ -10,6 +10,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/inuse"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -53,7 +54,7 @@ func (c *Pod) leastForNone(container string) bool {
 
 // usesBeyondLimit speaks of containers whose quota was not read, and which use far more than their limit by the kubelet's figures.
 func (c *Pod) usesBeyondLimit() []report.Finding {
-	if c.GroupsErr == nil || c.ConfigErr == nil && !c.Config.CPUCFSQuota || len(c.meteredV1()) > 0 {
+	if c.GroupsErr == nil || c.ConfigErr == nil && !c.Config.CPUCFSQuota || len(cputime.V1Totals(c.Pod)) > 0 {
 		return nil
 	}
 	var out []report.Finding
@@ -61,13 +62,13 @@ func (c *Pod) usesBeyondLimit() []report.Finding {
 		used, e, known := inuse.CPUOf(c.Pod, k)
 		limit := k.Resources.Limits.Cpu()
 		const least = 0.05 // CPUs: the least quota and its rounding are above tiny limits
-		if !known || limit.IsZero() || resized(k) || used < max(beyondQuota*limit.AsApproximateFloat64(), least) {
+		if !known || limit.IsZero() || resized(k) || used < max(cputime.BeyondQuota*limit.AsApproximateFloat64(), least) {
 			continue
 		}
 		headline := fmt.Sprintf("uses %s, so limits.cpu: %s is not enforced", check.Cores(used), limit)
 		f := report.NewFinding(report.CPUFilesDifferFromSpec, report.Likely, c.Subject(k.Name), fmt.Sprintf("Container %s: %s.", k.Name, headline),
 			e, c.PodField(k.Field("spec")+".resources.limits.cpu", limit.String(), ""))
-		f.Headline = headline
+		f.Headline, f.Harm = headline, used-limit.AsApproximateFloat64()
 		f.Remedies = []report.Remedy{{Summary: "Read the pod's cpu.max with --access=node. A kubelet with cpuCFSQuota: false sets no quota, and gVisor and Kata limit only the pod as a whole."}}
 		out = append(out, f)
 	}
@@ -82,29 +83,29 @@ func resized(k facts.Container) bool {
 // limitsNotEnforced speaks of containers on cgroup v1 whose quota is not their CPU limit, beyond what rounding explains.
 func (c *Pod) limitsNotEnforced() []report.Finding {
 	var out []report.Finding
-	for _, m := range c.meteredV1() {
-		limit := m.Resources.Limits.Cpu()
-		if limit.IsZero() || resized(m.Container) || m.own.period == 0 {
+	for _, m := range cputime.V1Totals(c.Pod) {
+		limit := m.Container.Resources.Limits.Cpu()
+		if limit.IsZero() || resized(m.Container.Container) || m.Max.Period == 0 {
 			continue
 		}
-		own, _ := alloc.GuaranteedCPUs(c.Object, m.Name, c.Rules)
-		f := report.NewFinding(report.CPUFilesDifferFromSpec, report.Likely, c.Subject(m.Name), "", m.because[0], c.PodField(m.Field("spec")+".resources.limits.cpu", limit.String(), ""))
+		own, _ := alloc.GuaranteedCPUs(c.Object, m.Container.Name, c.Rules)
+		f := report.NewFinding(report.CPUFilesDifferFromSpec, report.Likely, c.Subject(m.Container.Name), "", m.Evidence()[0], c.PodField(m.Container.Field("spec")+".resources.limits.cpu", limit.String(), ""))
 		const rounding = 1000 // µs
-		switch quota, period := float64(m.own.quota), float64(m.own.period); {
-		case m.unlimited && own == 0 && (c.ConfigErr != nil || c.Config.CPUCFSQuota):
+		switch quota, period := float64(m.Max.Quota), float64(m.Max.Period); {
+		case m.Max.Max && own == 0 && (c.ConfigErr != nil || c.Config.CPUCFSQuota):
 			f.Headline = fmt.Sprintf("limits.cpu: %s is not enforced: the cgroup has no CFS quota", limit)
 			f.Remedies = []report.Remedy{{Summary: "Check whether the kubelet runs with cpuCFSQuota: false. Some distributions set it automatically and log that.", Steps: c.ReadKubeletLog()}}
-		case !m.unlimited && math.Abs(quota-limit.AsApproximateFloat64()*period) > max(rounding, period/100):
+		case !m.Max.Max && math.Abs(quota-limit.AsApproximateFloat64()*period) > max(rounding, period/100):
 			f.Headline = fmt.Sprintf("the CFS quota is %s, but limits.cpu is %s", check.Cores(quota/period), limit)
-			f.Arithmetic = fmt.Sprintf("%d µs / %d µs = %s", m.own.quota, m.own.period, check.Cores(quota/period))
+			f.Arithmetic = fmt.Sprintf("%d µs / %d µs = %s", m.Max.Quota, m.Max.Period, check.Cores(quota/period))
 			f.Remedies = []report.Remedy{{Summary: "Find what else writes cpu.cfs_quota_us: systemd, a node agent or a manual change."}}
-			if m.own.period != cgroup.DefaultPeriodUsec {
+			if m.Max.Period != cgroup.DefaultPeriodUsec {
 				f.Remedies[0].Summary = "Enable the kubelet feature gate CustomCPUCFSQuotaPeriod, or keep cpuCFSQuotaPeriod at 100ms. Without the gate, the quota does not follow the period."
 			}
 		default:
 			continue
 		}
-		f.Summary = fmt.Sprintf("Container %s: %s.", m.Name, f.Headline)
+		f.Summary = fmt.Sprintf("Container %s: %s.", m.Container.Name, f.Headline)
 		out = append(out, f)
 	}
 	return out

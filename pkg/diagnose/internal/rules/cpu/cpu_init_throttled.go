@@ -26,14 +26,14 @@ func cpuInitThrottled(c *Pod) []report.Finding {
 		return nil
 	}
 	out := c.goneInitThrottled()
+	for _, m := range c.throttled() {
+		if k := m.Container; k.Init && !k.Sidecar && len(k.Levels) > 0 {
+			out = append(out, c.runningInitThrottled(m))
+		}
+	}
 	for _, k := range c.CPU() {
 		own := k.Own()
 		if k.Init && !k.Sidecar {
-			if l, _ := c.quotaMeters(k); l != nil {
-				if yes, sure := l.Throttles(); yes {
-					out = append(out, c.runningInitThrottled(k, l, sure))
-				}
-			}
 			continue
 		}
 		if age, ok := c.startThrottled(k); ok {
@@ -41,10 +41,10 @@ func cpuInitThrottled(c *Pod) []report.Finding {
 				fmt.Sprintf("Container %s was throttled only during startup: in %d of %s (%s) of its first %s, and in none of %s since.",
 					k.Name, own.Lifetime.Throttled-own.Rate.Throttled, check.Plural(own.Lifetime.Periods-own.Rate.Periods, "period"), check.Percent(ratio(own.Lifetime.Throttled-own.Rate.Throttled, own.Lifetime.Periods-own.Rate.Periods)),
 					age.Round(time.Second), check.Plural(own.Rate.Periods, "period")))
-			f.Because = append(own.Evidence(c.Node),
+			f.Because = append(own.Evidence(),
 				c.PodField(k.Field("status")+".state.running.startedAt", check.UTC(k.Status.State.Running.StartedAt.Time), "the start; "+own.Between.FirstRead()))
 			f.Arithmetic = fmt.Sprintf("nr_throttled %d − 0 in the sample, nr_periods %d − %d in the sample", own.Lifetime.Throttled, own.Lifetime.Periods, own.Rate.Periods)
-			f.Remedies = c.startRemedies(k.Name)
+			f.Remedies, f.Harm = c.startRemedies(k.Name), own.Totals().Harm()
 			out = append(out, f)
 		}
 	}
@@ -71,7 +71,7 @@ func (c *Pod) startRemedies(container string) []report.Remedy {
 // first sample, and none of the periods since was cut short.
 func (c *Pod) startThrottled(k Container) (time.Duration, bool) {
 	own := k.Own()
-	if !k.Running() || own.RateErr != nil || own.Between.From.IsZero() || !everThrottled(k) || c.throttledNow() {
+	if !k.Running() || own.RateErr != nil || own.Between.From.IsZero() || !wasThrottled(own.Totals()) || c.throttledNow() {
 		return 0, false
 	}
 	age := own.Between.From.Sub(k.Status.State.Running.StartedAt.Time)
@@ -82,22 +82,12 @@ func (c *Pod) startThrottled(k Container) (time.Duration, bool) {
 	return age, state == facts.Yes
 }
 
-// runningInitThrottled speaks of an init container that runs now.
-func (c *Pod) runningInitThrottled(k Container, l *Level, sure bool) report.Finding {
-	t, sampled := l.RateOrLifetime()
-	confidence, window := report.Likely, "since its cgroup was created"
-	if sampled {
-		window = "within " + check.Usec(float64(t.WallUsec))
-	}
-	if sure {
-		confidence = report.Proven
-	}
-	f := report.NewFinding(report.CPUInitThrottled, confidence, c.Subject(k.Name),
-		fmt.Sprintf("Init container %s is throttled in %d of %s (%s) %s: its limit of %s delays the pod's start, and has no effect afterwards.",
-			k.Name, t.Throttled, check.Plural(t.Periods, "period"), check.Percent(t.Ratio), window, check.Cores(float64(l.Max.Quota)/float64(l.Max.Period))))
-	f.Because = l.Evidence(c.Node)
-	f.Arithmetic = fmt.Sprintf("%d / %d = %s", t.Throttled, t.Periods, check.Percent(t.Ratio))
-	f.Remedies = c.startRemedies(k.Name)
+// runningInitThrottled reports an init container that is running now.
+func (c *Pod) runningInitThrottled(m Measurement) report.Finding {
+	name := m.Container.Name
+	f := report.NewFinding(report.CPUInitThrottled, m.Ceiling, c.Subject(name),
+		fmt.Sprintf("Init container %s is throttled in %s: its limit of %s delays the pod's start, and has no effect afterwards.", name, m.Counts(), check.Cores(m.Limit())), m.Evidence()...)
+	f.Arithmetic, f.Harm, f.Remedies = m.Arithmetic(), m.Harm(), c.startRemedies(name)
 	return f
 }
 
@@ -110,7 +100,7 @@ func (c *Pod) goneInitThrottled() []report.Finding {
 	if !pod.Limited() || pod.StatErr != nil || pod.Lifetime.Periods == 0 || !pod.Lifetime.HasUsage {
 		return nil
 	}
-	if yes, _ := pod.Throttles(); yes && pod.RateErr == nil {
+	if m := pod.Measure(); m.Sampled() && m.Throttles() {
 		return nil // throttled now: not only the start
 	}
 	var inits []facts.Container
@@ -168,13 +158,13 @@ func (c *Pod) goneInitThrottled() []report.Finding {
 	f := report.NewFinding(report.CPUInitThrottled, report.Proven, subject,
 		fmt.Sprintf("The pod's quota of %s throttled its %s in at least %s while the pod started; the current cgroups cannot have used that much.",
 			check.Cores(float64(pod.Max.Quota)/float64(pod.Max.Period)), who, check.Plural(atLeast, "period")))
-	f.Because = pod.Evidence(c.Node)
+	f.Because = pod.Evidence()
 	for _, k := range inits {
 		f.Because = append(f.Because, c.EndEvidence(k, "a completed init container; its cgroup and counters are gone"))
 	}
 	f.Arithmetic = fmt.Sprintf("%d periods throttled; %d µs used by the current cgroups / (%d µs − %d µs that %d CPUs may leave unused) < %d periods; %d − %d = %d",
 		pod.Lifetime.Throttled, standing, pod.Max.Quota, pod.Max.Quota-least, cpus, byStanding, pod.Lifetime.Throttled, byStanding, atLeast)
-	f.Remedies = c.startRemedies(inits[0].Name)
+	f.Remedies, f.Harm = c.startRemedies(inits[0].Name), ratio(atLeast, pod.Lifetime.Periods)
 	return []report.Finding{f}
 }
 

@@ -6,6 +6,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cpulimit"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -37,13 +38,14 @@ func cpuLimitBelowNodeCPUs(c *Pod) []report.Finding {
 				k.Name, check.Cores(quota/period), cpus, check.Usec(run), check.Usec(period), check.Usec(period-run)),
 			c.FileEvidence(own.Group.File("cpu.max"), "", own.Max.String(), "quota and period in µs"),
 			c.APIEvidence("status.capacity.cpu", fmt.Sprint(c.Node.Object.Status.Capacity.Cpu().Value()), "what a runtime unaware of the limit counts"))
+		f.Harm = 1 - run/period
 		f.Arithmetic = fmt.Sprintf("%d µs / %d threads = %s; %s − %s = %s", own.Max.Quota, cpus, check.Usec(run), check.Usec(period), check.Usec(run), check.Usec(period-run))
 		f.Headline = fmt.Sprintf("the limit is %s, but a runtime may see %d CPUs", check.Cores(quota/period), cpus)
 		f.Figures = []report.Figure{{Name: "note", Text: fmt.Sprintf("%d threads would run for %s of each %s and be throttled for the rest", cpus, check.Usec(run), check.Usec(period))}}
-		r := c.threadsOf(k)
-		f.Because = append(f.Because, r.evidence...)
+		r := cpulimit.ThreadsOf(c.Pod, k.Container)
+		f.Because = append(f.Because, r.Evidence...)
 		f.Remedies = []report.Remedy{{
-			Summary: fmt.Sprintf("Check how many threads the runtime starts, and match them to the limit: %s.", r.knob(cgroup.CountedCPUs(own.Max.Quota, own.Max.Period))),
+			Summary: fmt.Sprintf("Check how many threads the runtime starts, and match them to the limit: %s.", r.Advice(cgroup.CountedCPUs(own.Max.Quota, own.Max.Period))),
 			Effect:  "cpu.stat was not read, so it is unknown whether the container is throttled.",
 		}}
 		out = append(out, f)

@@ -4,13 +4,11 @@ import (
 	"errors"
 	"fmt"
 
-	corev1 "k8s.io/api/core/v1"
-
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cpulimit"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
-	"github.com/noderes/kubectl-noderes/pkg/internal/program"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -20,12 +18,12 @@ import (
 //
 // Where cgroups were not read the kubelet's own counters stand in.
 func cpuNotThrottled(c *Pod) []report.Finding {
-	out := c.quietByCounters()
+	out := c.quietByTotals()
 	for _, k := range c.CPU() {
 		if t, _ := k.Own().RateOrLifetime(); t.Ratio >= cputime.ThrottledShare && c.OwnsCPUs(c.UID, k.Name) {
 			continue // cpu-quota-on-exclusive-cpus
 		}
-		if state, f := c.notThrottled(k); state == facts.Yes && !everThrottled(k) {
+		if state, f := c.notThrottled(k); state == facts.Yes && !wasThrottled(k.Own().Totals()) {
 			c.settle(k, &f)
 			out = append(out, f)
 		}
@@ -33,11 +31,37 @@ func cpuNotThrottled(c *Pod) []report.Finding {
 	return out
 }
 
-// everThrottled says whether the container's own counters, or those of a pod
-// slice that repeats its limit, show throttling in its life.
-func everThrottled(k Container) bool {
-	l := k.Own()
-	return l.Lifetime.Periods >= cgroup.LeastPeriods && cputime.Significant(l.Lifetime)
+// quietByTotals reports the containers without cgroup v2 files that have no quota or were hardly ever throttled.
+func (c *Pod) quietByTotals() []report.Finding {
+	var out []report.Finding
+	for _, t := range cputime.Totals(c.Pod) {
+		k := t.Container
+		quiet := func(why string, because ...report.Evidence) report.Finding {
+			return report.NewFinding(report.CPUNotThrottled, t.Ceiling, c.Subject(k.Name), fmt.Sprintf("Container %s is not throttled: %s.", k.Name, why), because...)
+		}
+		switch noLimit := k.Resources.Limits.Cpu().IsZero() && c.Object.Spec.Resources == nil; {
+		case c.OwnsCPUs(c.UID, k.Name):
+		case !t.Limited() && noLimit:
+			f := quiet("it has no CPU limit", c.PodField(k.Field("spec")+".resources.limits[cpu]", "none", "no quota"))
+			c.addJavaNote(k, &f)
+			out = append(out, f)
+		case t.Max.Max:
+			out = append(out, quiet("its cgroup has no quota, regardless of its limit", t.Evidence()...))
+		case t.Limited() && t.Conclusive() && !cputime.Significant(t.Throttle) && c.podQuiet(t.Pod):
+			f := quiet(countText(t.Measurement), t.Evidence()...)
+			f.Figures = quietFigures(t.Measurement)
+			out = append(out, f)
+		}
+	}
+	return out
+}
+
+// podQuiet reports that the pod's quota does not throttle either. If it was not read, it has to be that of the only container.
+func (c *Pod) podQuiet(pod *Measurement) bool {
+	if pod == nil {
+		return len(c.Object.Spec.Containers) == 1 && c.Object.Spec.Resources == nil
+	}
+	return !pod.Limited() || pod.Periods > 0 && !cputime.Significant(pod.Throttle)
 }
 
 // notThrottled says whether every level of the container is known not to throttle,
@@ -66,7 +90,8 @@ func (c *Pod) notThrottled(k Container) (facts.Answer, report.Finding) {
 			}
 			continue
 		}
-		t, sampled := l.RateOrLifetime()
+		m := l.Measure()
+		t, sampled := m.Throttle, m.Sampled()
 		switch {
 		case i > 0 && l.Limited() && l.StatErr != nil && facts.IsAbsent(l.StatErr):
 			confidence = report.Likely
@@ -77,20 +102,23 @@ func (c *Pod) notThrottled(k Container) (facts.Answer, report.Finding) {
 			return facts.Unknown, report.Finding{} // two samples that make no rate: the last alone tells nothing of now
 		case l.Limited() && !cputime.HasPeriods(l) || sampled && cputime.TooFew(t):
 			return facts.Unknown, report.Finding{}
-		case sampled && cputime.Significant(t) && t.Periods >= cgroup.LeastPeriods:
+		case sampled && m.Throttles():
 			if held, _ := cputime.HeldBack(c.Pod, k); i > 0 && held == facts.No {
 				continue
 			}
 			return facts.No, report.Finding{}
-		case !sampled && cputime.Significant(t) && !l.QuietNow():
+		case !sampled && cputime.Significant(t) && !m.Stopped:
 			return facts.No, report.Finding{}
 		}
 		known = true
+		if !sampled && l.Limited() {
+			confidence = report.Likely // totals hide throttling that began recently
+		}
 		if i <= 1 {
-			because = append(because, l.Evidence(c.Node)...)
+			because = append(because, l.Evidence()...)
 		}
 		if i == 0 {
-			said = countText(l)
+			said = countText(m)
 		}
 	}
 	if !known {
@@ -100,61 +128,41 @@ func (c *Pod) notThrottled(k Container) (facts.Answer, report.Finding) {
 }
 
 func (c *Pod) quietFinding(k Container, confidence report.Confidence, said string, because []report.Evidence) report.Finding {
-	t, sampled := k.Own().RateOrLifetime()
-	if k.Own().Limited() && (!sampled || k.Own().Assumed || c.SubgroupUnread(k.Name)) {
+	if k.Own().Limited() && (k.Own().Assumed || c.SubgroupUnread(k.Name)) {
 		confidence = report.Likely
 	}
 	f := report.NewFinding(report.CPUNotThrottled, confidence, c.Subject(k.Name),
 		fmt.Sprintf("Container %s is not throttled: %s%s.", k.Name, said, usedText(k.Own())), because...)
 	if k.Own().Limited() {
-		f.Figures = quietFigures(k.Own().Max.Quota, k.Own().Max.Period, t)
+		f.Figures = quietFigures(k.Own().Measure())
+	} else if !c.OwnsCPUs(c.UID, k.Name) {
+		c.addJavaNote(k, &f)
 	}
-	c.countsByRequest(k, &f)
 	return f
 }
 
 // quietFigures show a limit, and how little it throttled.
-func quietFigures(quota, period uint64, t cgroup.Throttle) []report.Figure {
-	limit := float64(quota) / float64(period)
-	text := fmt.Sprintf("%s, reached in %d of %s", check.Cores(limit), t.Throttled, check.Plural(t.Periods, "period"))
-	if t.HasUsage && t.WallUsec > 0 {
-		text += fmt.Sprintf("; usage is %s, %s of the limit", check.Cores(t.UsedCPUs), check.Percent(t.UsedCPUs/limit))
+func quietFigures(m Measurement) []report.Figure {
+	text := fmt.Sprintf("%s, reached in %d of %s", check.Cores(m.Limit()), m.Throttled, check.Plural(m.Periods, "period"))
+	if m.HasUsage && m.Sampled() {
+		text += fmt.Sprintf("; usage is %s, %s of the limit", check.Cores(m.UsedCPUs), check.Percent(m.UsedCPUs/m.Limit()))
 	}
 	return []report.Figure{{Name: "limit", Text: text}}
 }
 
-// countsByRequest says what else can make a Java program without a limit slow: until 8u352,
-// 11.0.17 and 17.0.5 the Java machine took the request for the number of its CPUs, and made as
-// many threads. A request of exactly 1 CPU it took for none, and counted all of the node.
-func (c *Pod) countsByRequest(k Container, f *report.Finding) {
-	if !k.Own().Limited() && !c.OwnsCPUs(c.UID, k.Name) {
-		c.javaCounts(k.Container, int64(c.cpusOf(k)), c.threadsOf(k), f)
+// addJavaNote names what else can slow a JVM without a limit. Nothing shows its version or that it is slow, so this is no fix.
+func (c *Pod) addJavaNote(k Container, f *report.Finding) {
+	threads := cpulimit.ThreadsOf(c.Pod, k.Container)
+	if note := threads.JavaNote(k.Container, cputime.UsableCPUs(c.Pod, k.Name)); note != "" {
+		f.Summary, f.Because = f.Summary+" "+note, append(f.Because, threads.Evidence...)
 	}
 }
 
-func (c *Pod) javaCounts(k facts.Container, cpus int64, r runtimeThreads, f *report.Finding) {
-	request := k.Resources.Requests[corev1.ResourceCPU]
-	counted := max(1, (request.MilliValue()+999)/1000)
-	if r.runtime != program.JVM || counted >= cpus || r.setting(javaCount) > 0 {
-		return
+func countText(m Measurement) string {
+	if !m.Limited() {
+		return "throttled in " + m.Counts()
 	}
-	// Nothing shows the JVM's version or that it is slow, so this is no fix.
-	sees := fmt.Sprintf("%s of %d", check.Plural(counted, "CPU"), cpus)
-	if request.MilliValue() == 1000 {
-		sees = fmt.Sprintf("all %d CPUs", cpus)
-	}
-	f.Because = append(f.Because, r.evidence...)
-	f.Summary += fmt.Sprintf(" Java before 11.0.17 and 17.0.5 sees %s, based on requests.cpu; %s overrides that.", sees, javaCount)
-}
-
-// countText is how many periods were cut short, and of when.
-func countText(l *Level) string {
-	t, sampled := l.RateOrLifetime()
-	when := "since the container's cgroup was created"
-	if sampled {
-		when = "within " + check.Usec(float64(t.WallUsec))
-	}
-	return fmt.Sprintf("%d of %s throttled %s, limit %s", t.Throttled, check.Plural(t.Periods, "period"), when, l.Max)
+	return fmt.Sprintf("its limit of %s was reached in %s", check.Cores(m.Limit()), m.Counts())
 }
 
 // usedText says how far the use is from the limit; "" where it was read once.

@@ -2,93 +2,77 @@ package cpu
 
 import (
 	"fmt"
+	"path"
+	"slices"
 
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cpulimit"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// cpuParentThrottled speaks of containers that a cgroup above throttles while
-// their own quota does not: a pod-level limit, a pod's sum used up by a
-// neighbour, or a quota that someone set higher up. A container that wants no
-// CPU is not held back by it.
+// cpuParentThrottled reports containers that a parent cgroup throttles while their own quota does not: a pod-level limit, a pod's
+// total that a neighbor uses up, or a quota that someone set higher up. An idle container is not affected.
 func cpuParentThrottled(c *Pod) []report.Finding {
 	var out []report.Finding
 	for _, k := range c.CPU() {
 		own := k.Own()
-		if yes, _ := own.Throttles(); yes {
+		if own.Measure().Throttles() {
 			continue
 		}
-		var worst *Level
+		var worst Measurement
 		for _, l := range k.Levels[1:] {
-			if yes, _ := l.Throttles(); !yes || cputime.OneConstraint(c.Pod, own, l) {
-				continue
-			}
-			if worst == nil || ratioOf(l) > ratioOf(worst) {
-				worst = l
+			if m := l.Measure(); m.Throttles() && m.Ratio > worst.Ratio && !cputime.OneConstraint(c.Pod, own, l) {
+				worst = m
 			}
 		}
-		if worst == nil {
+		if worst.Level == nil {
 			continue
 		}
 		held, because := cputime.HeldBack(c.Pod, k)
 		if held == facts.No {
 			continue
 		}
-		t, sampled := worst.RateOrLifetime()
-		confidence := report.Likely
-		if _, sure := worst.Throttles(); sure && held == facts.Yes {
-			confidence = report.Proven
+		f := report.NewFinding(report.CPUParentThrottled, worst.Ceiling, c.Subject(k.Name),
+			fmt.Sprintf("Container %s is throttled by %s, which was throttled in %s; its own quota does not throttle it.", k.Name, worst.Level.Label(), worst.Counts()),
+			slices.Concat(worst.Evidence(), own.Evidence(), because)...)
+		if held != facts.Yes {
+			f.Cap(report.Likely)
 		}
-		window := "since it was created"
-		if sampled {
-			window = "within " + check.Usec(float64(t.WallUsec))
+		by := "a parent cgroup's quota"
+		if worst.Level.Kind == cgroup.Pod {
+			by, f.Because = "the pod-level limit", append(f.Because, c.sharersEvidence(k)...)
 		}
-		f := report.NewFinding(report.CPUParentThrottled, confidence, c.Subject(k.Name),
-			fmt.Sprintf("Container %s is throttled by %s, which was throttled in %d of %s (%s) %s; its own quota does not throttle it.",
-				k.Name, worst.Label(), t.Throttled, check.Plural(t.Periods, "period"), check.Percent(t.Ratio), window))
-		by := "the pod-level limit"
-		if worst.Kind != cgroup.Pod {
-			by = "a parent cgroup's quota"
-		}
-		f.Headline, f.Figures = quotaHeadline(t, sampled, by), c.quotaFigures(k, worst, t)
-		f.Because = append(worst.Evidence(c.Node), own.Evidence(c.Node)...)
-		f.Because = append(f.Because, because...)
-		f.Arithmetic = fmt.Sprintf("%d / %d = %s", t.Throttled, t.Periods, check.Percent(t.Ratio))
-		if t.HasUsage && t.Periods > 0 {
-			f.Arithmetic += fmt.Sprintf("; %d µs used / (%d × %d µs) = %s of the quota", t.UsageUsec, t.Periods, worst.Max.Quota, check.Percent(t.UsedOfQuota))
-		}
-		if t.Throttled > 0 {
-			f.Arithmetic += fmt.Sprintf("; %d µs / %d = %s of run-queue time per throttled period", t.ThrottledUsec, t.Throttled, check.Usec(t.MeanStallUsec))
-		}
-		if worst.Kind == cgroup.Pod {
-			f.Because = append(f.Because, c.sharersEvidence(k)...)
-		}
-		f.Because = append(f.Because, c.scaledEvidence(worst)...)
+		cpulimit.Describe(c.Pod, &f, worst.For(c.Pod, k), by)
+		f.Harm *= c.waitingShare(k) // the parent's counters are the same for all its containers
+		f.Because = append(f.Because, c.scaledEvidence(worst.Level)...)
 		f.Remedies = c.parentRemedies(worst)
 		out = append(out, f)
 	}
 	return out
 }
 
-func ratioOf(l *Level) float64 { t, _ := l.RateOrLifetime(); return t.Ratio }
+// waitingShare is the share of the sample in which a container waited for a CPU, or 1 if that is unknown.
+func (c *Pod) waitingShare(k Container) float64 {
+	if some, ok := c.GrowthOf(k.Own().Group, facts.PressureSome); ok {
+		return min(some.Share(), 1)
+	}
+	if local, ok := c.GrowthOf(k.Own().Group, facts.LocalThrottled); ok {
+		return min(local.Share(), 1)
+	}
+	return 1
+}
 
-func (c *Pod) parentRemedies(l *Level) []report.Remedy {
-	if l.Kind != cgroup.Pod {
+func (c *Pod) parentRemedies(m Measurement) []report.Remedy {
+	if l := m.Level; l.Kind != cgroup.Pod {
 		return []report.Remedy{{
 			Summary: "Find what set a CPU quota on " + l.Name + ". The kubelet sets none above a pod.",
-			Steps:   c.Shell(change.Reads, "systemctl show -p CPUQuotaPerSecUSec -p DropInPaths "+unitOf(l.Group.Path)),
+			Steps:   c.Shell(change.Reads, "systemctl show -p CPUQuotaPerSecUSec -p DropInPaths "+path.Base(l.Group.Path)),
 		}}
 	}
-	t, sampled := l.RateOrLifetime()
-	d := newDemand("", l.Max, t, sampled, c.podCPUs())
-	if n, err := l.Group.PIDsCurrent(); err == nil && n < 1<<22 {
-		d.threads.threads = int(n)
-	}
-	out := c.quotaRemedies(d)
 	r := report.Remedy{
 		Summary: "Or set limits.cpu on the busy container.",
 		Effect:  "All containers of the pod share this quota, so one busy container throttles the others.",
@@ -98,21 +82,7 @@ func (c *Pod) parentRemedies(l *Level) []report.Remedy {
 			r.Effect += fmt.Sprintf(" %s used %s.", k.Name, check.Cores(t.UsedCPUs))
 		}
 	}
-	return append(out, r)
-}
-
-// podCPUs counts the CPUs that some container of the pod may run on, 0 where
-// that is not known.
-func (c *Pod) podCPUs() int {
-	most := 0
-	for _, k := range c.CPU() {
-		n := c.cpusOf(k)
-		if n == 0 {
-			return 0
-		}
-		most = max(most, n)
-	}
-	return most
+	return append(cpulimit.Remedies(c.Pod, m), r)
 }
 
 // sharersEvidence says what the pod's other containers used of its quota.
@@ -128,14 +98,4 @@ func (c *Pod) sharersEvidence(k Container) []report.Evidence {
 			fmt.Sprintf("+%d µs in %s: container %s used %s of the same quota", t.UsageUsec, o.Own().Between.Name(), o.Name, check.Cores(t.UsedCPUs))))
 	}
 	return out
-}
-
-// unitOf is the systemd unit of a cgroup path.
-func unitOf(path string) string {
-	for i := len(path) - 1; i >= 0; i-- {
-		if path[i] == '/' {
-			return path[i+1:]
-		}
-	}
-	return path
 }

@@ -3,13 +3,12 @@ package cpu
 import (
 	"fmt"
 
-	"k8s.io/apimachinery/pkg/api/resource"
-
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cpulimit"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/nodepressure"
 	"github.com/noderes/kubectl-noderes/pkg/kubeletstats"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -57,6 +56,12 @@ func (c *Pod) pressureFinding(k facts.Container, waited, used float64) report.Fi
 		c.PodField(k.Field("spec")+".resources.limits[cpu]", "none", "no quota throttles it"))
 	f.Reason, f.Headline = "CPUPressure", fmt.Sprintf("waited for a CPU %s of the last 10 s, without a CPU limit", check.Percent(waited))
 	f.Figures = []report.Figure{{Name: "waiting", Share: &waited, Text: check.Percent(waited) + " of the time for a CPU, while using " + check.Cores(used)}}
+	// PSI shows the wait, but not for whom. Only a node without idle CPUs points to other containers.
+	if f.Harm = waited; known && t.used >= busyShare*t.cpus {
+		f.CapCause(report.Likely)
+	} else {
+		f.CapCause(report.Possible)
+	}
 	if known {
 		f.Because = append(f.Because, t.because...)
 	}
@@ -67,7 +72,7 @@ func (c *Pod) pressureFinding(k facts.Container, waited, used float64) report.Fi
 		f.Remedies = append(f.Remedies, report.Remedy{Summary: "See which pods hold exclusive CPUs, and how many CPUs are left to share.", Steps: change.Plugin("placement", c.Node.Name)})
 	}
 	if wanted > k.Resources.Requests.Cpu().AsApproximateFloat64() {
-		request := corev1.ResourceList{corev1.ResourceCPU: *resource.NewMilliQuantity(wholeMilli(wanted), resource.DecimalSI)}
+		request := corev1.ResourceList{corev1.ResourceCPU: cpulimit.Quantity(wanted)}
 		f.Remedies = append(f.Remedies, c.Change(k.Name, "Raise requests.cpu: under contention, CPU time is shared in proportion to it.", request, nil))
 	} else {
 		f.Remedies = append(f.Remedies, report.Remedy{Summary: "See which pods use the node's CPUs.", Steps: change.Plugin("top", "pods", "--node", c.Node.Name)})

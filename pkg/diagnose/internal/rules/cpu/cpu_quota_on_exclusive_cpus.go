@@ -3,9 +3,8 @@ package cpu
 import (
 	"fmt"
 
-	"github.com/noderes/kubectl-noderes/pkg/cgroup"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cpulimit"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -16,51 +15,30 @@ import (
 // a quota there is left from an older kubelet, from the gate being off, or not
 // the kubelet's. Accounting at clock ticks then throttles a fully used CPU.
 func cpuQuotaOnExclusiveCPUs(c *Pod) []report.Finding {
-	out := c.meteredOnExclusiveCPUs()
-	for _, k := range c.CPU() {
-		own := k.Own()
-		if !own.Limited() || !c.OwnsCPUs(c.UID, k.Name) {
+	var out []report.Finding
+	for _, m := range cputime.Measurements(c.Pod) {
+		k := m.Container
+		// Only cgroup v2 files prove the quota. Another source has to show that it throttles.
+		inFiles := len(k.Levels) > 0
+		if !c.OwnsCPUs(c.UID, k.Name) || !inFiles && (m.Window != cputime.Lifetime || !wasThrottled(m)) {
 			continue
 		}
-		t, sampled := own.RateOrLifetime()
-		summary := fmt.Sprintf("Container %s has exclusive CPUs and still has a CFS quota (cpu.max %s)", k.Name, own.Max)
-		switch {
-		case t.Periods > 0 && sampled:
-			summary += fmt.Sprintf("; it throttled %d of %s (%s) within %s", t.Throttled, check.Plural(t.Periods, "period"), check.Percent(t.Ratio), check.Usec(float64(t.WallUsec)))
-		case t.Periods > 0:
-			summary += fmt.Sprintf("; it throttled %d of %s (%s) since the container's cgroup was created", t.Throttled, check.Plural(t.Periods, "period"), check.Percent(t.Ratio))
+		summary := fmt.Sprintf("Container %s has exclusive CPUs and still has a CFS quota (%d µs in each %d µs)", k.Name, m.Max.Quota, m.Max.Period)
+		if m.Periods > 0 {
+			summary += "; it was throttled in " + m.Counts()
 		}
-		f := report.NewFinding(report.CPUQuotaOnExclusiveCPUs, report.Proven, c.Subject(k.Name), summary+".")
+		f := report.NewFinding(report.CPUQuotaOnExclusiveCPUs, report.Proven, c.Subject(k.Name), summary+".", append(m.Evidence(), c.OwnershipEvidence(k.Name)...)...)
 		f.Headline = "has exclusive CPUs and still has a CFS quota"
-		if t.Throttled > 0 {
-			f.Headline, f.Figures = quotaHeadline(t, sampled, "a quota on exclusive CPUs"), c.quotaFigures(k, own, t)
+		if m.Throttled > 0 {
+			cpulimit.Describe(c.Pod, &f, m, "a quota on exclusive CPUs")
 		}
-		f.Because = append(own.Evidence(c.Node), c.OwnershipEvidence(k.Name)...)
-		if state, err := c.CPUState(); err != nil {
+		if !inFiles {
+			f.Cap(m.Ceiling)
+		}
+		if state, err := c.CPUState(); err != nil && inFiles {
 			f.Cap(report.Likely) // a corrupt checkpoint says it
 			f.Because = append(f.Because, c.FileEvidence(facts.CPUStatePath, "entries["+c.UID+"]["+k.Name+"]", state.Entries[c.UID][k.Name].String(), "the CPU Manager's checkpoint, which its own checksum contradicts"))
 		}
-		if t.Throttled > 0 {
-			f.Arithmetic = fmt.Sprintf("%d / %d = %s; %d µs / %d = %s of run-queue time per throttled period", t.Throttled, t.Periods, check.Percent(t.Ratio), t.ThrottledUsec, t.Throttled, check.Usec(t.MeanStallUsec))
-		}
-		c.liftQuota(&f)
-		out = append(out, f)
-	}
-	return out
-}
-
-// meteredOnExclusiveCPUs says the same where the counters are not of cgroup v2, if the throttling is worth telling.
-func (c *Pod) meteredOnExclusiveCPUs() []report.Finding {
-	var out []report.Finding
-	for _, m := range c.metered() {
-		t, err := cgroup.Lifetime(m.own.stat, m.own.quota, m.own.period)
-		if !c.OwnsCPUs(c.UID, m.Name) || m.own.quota == 0 || err != nil || t.Periods < cgroup.LeastPeriods || !cputime.Significant(t) {
-			continue
-		}
-		f := report.NewFinding(report.CPUQuotaOnExclusiveCPUs, report.Likely, c.Subject(m.Name),
-			fmt.Sprintf("Container %s has exclusive CPUs and still has a CFS quota, which throttled it in %d of %s (%s) since it started.", m.Name, t.Throttled, check.Plural(t.Periods, "period"), check.Percent(t.Ratio)),
-			append(m.because, c.OwnershipEvidence(m.Name)...)...)
-		f.Headline, f.Figures = quotaHeadline(t, false, "a quota on exclusive CPUs"), []report.Figure{limitFigure(m.own.quota, m.own.period, t)}
 		c.liftQuota(&f)
 		out = append(out, f)
 	}

@@ -8,41 +8,33 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// quotaReadings collects what was read of a quota that throttles a container.
-func (c *Pod) quotaReadings(v quotaVerdict) []report.Evidence {
-	k := v.container
+// quotaReadings are the cgroup files that bear on a measurement, apart from its own counters.
+func (c *Pod) quotaReadings(m Measurement) []report.Evidence {
+	k := m.Container
 	var out []report.Evidence
-	for _, m := range v.meters {
-		out = append(out, m.Evidence(c.Node)...)
+	for _, l := range slices.Concat(cputime.Meters(c.Pod, k), c.throttledAbove(m)) {
+		if l != m.Level {
+			out = append(out, l.Evidence()...)
+		}
 	}
-	switch {
-	case !facts.OfContainer(v.whose):
+	switch _, whose := c.LimitField(k.Name, corev1.ResourceCPU); {
+	case !facts.OfContainer(whose):
 		out = append(out, c.PodField("spec.resources.limits.cpu", check.QuantityOrNone(c.Object.Spec.Resources.Limits, corev1.ResourceCPU),
 			"container "+k.Name+" has no limit, so its cgroup gets the pod-level limit"))
-	case v.level.Assumed:
+	case m.Level.Assumed:
 		out = append(out, c.PodField(k.Field("spec")+".resources.limits.cpu", check.QuantityOrNone(k.Resources.Limits, corev1.ResourceCPU), "used in place of cpu.max"))
 	}
-	for _, above := range v.throttledAbove() {
-		out = append(out, above.Evidence(c.Node)...)
-	}
-	out = append(out, c.burstEvidence(v.level)...)
-	out = append(out, c.scaledEvidence(v.level)...)
-	out = append(out, c.waitEvidence(k)...)
-	return append(out, v.threads.evidence...)
+	return slices.Concat(out, c.burstEvidence(m.Level), c.scaledEvidence(m.Level), c.waitEvidence(k))
 }
 
 // throttledAbove are the levels above a container that throttle by another limit.
-func (v quotaVerdict) throttledAbove() []*Level {
-	var out []*Level
-	for _, above := range v.container.Levels[1:] {
-		if yes, _ := above.Throttles(); yes && !slices.Contains(v.meters, above) {
-			out = append(out, above)
-		}
-	}
-	return out
+func (c *Pod) throttledAbove(m Measurement) []*Level {
+	above := m.Container.Levels[len(cputime.Meters(c.Pod, m.Container)):]
+	return slices.DeleteFunc(slices.Clone(above), func(l *Level) bool { return !l.Measure().Throttles() })
 }
 
 // burstEvidence shows that a level may spend the unused quota of earlier periods.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cpulimit"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -15,39 +16,25 @@ func cpuSandboxThrottled(c *Pod) []report.Finding {
 		return nil
 	}
 	l := cputime.Shared(c.Pod)[0]
-	throttled, sure := l.Throttles()
-	t, sampled := l.RateOrLifetime()
-	confidence := report.Likely
-	if sure {
-		confidence = report.Proven
-	}
-	window := "since the pod's cgroup was created"
-	if sampled {
-		window = "within " + check.Usec(float64(t.WallUsec))
-	}
-	switch {
-	case throttled:
-		f := report.NewFinding(report.CPUParentThrottled, confidence, c.Subject(""),
-			fmt.Sprintf("The pod's sandbox, in which all of its containers run, was throttled in %d of %s (%s) %s by the pod's limit of %s.",
-				t.Throttled, check.Plural(t.Periods, "period"), check.Percent(t.Ratio), window, check.Cores(float64(l.Max.Quota)/float64(l.Max.Period))),
-			l.Evidence(c.Node)...)
-		f.Headline = quotaHeadline(t, sampled, "the pod's total CPU limit")
-		f.Arithmetic = fmt.Sprintf("%d / %d = %s", t.Throttled, t.Periods, check.Percent(t.Ratio))
-		f.Remedies = c.sandboxRemedies(newDemand("", l.Max, t, sampled, c.nodeCPUs()))
+	switch m := l.Measure(); {
+	case m.Throttles():
+		f := report.NewFinding(report.CPUParentThrottled, m.Ceiling, c.Subject(""),
+			fmt.Sprintf("The pod's sandbox, in which all of its containers run, was throttled in %s by the pod's limit of %s.", m.Counts(), check.Cores(m.Limit())), m.Evidence()...)
+		cpulimit.Describe(c.Pod, &f, m, "the pod's total CPU limit")
+		f.Remedies = c.sandboxRemedies(m)
 		return []report.Finding{f}
-	case l.MaxErr == nil && (l.Max.Max || sampled && t.Periods >= 1):
+	case l.MaxErr == nil && (l.Max.Max || m.Sampled() && m.Periods >= 1 && !cputime.TooFew(m.Throttle)):
 		return []report.Finding{report.NewFinding(report.CPUNotThrottled, report.Proven, c.Subject(""),
-			fmt.Sprintf("The pod's sandbox, in which all of its containers run, is not throttled: %d of %s %s.", t.Throttled, check.Plural(t.Periods, "period"), window),
-			l.Evidence(c.Node)...)}
+			fmt.Sprintf("The pod's sandbox, in which all of its containers run, is not throttled: %s.", m.Counts()), m.Evidence()...)}
 	}
 	return nil
 }
 
 // sandboxRemedies raise the limit of the only container, for the pod's is the sum of theirs.
-func (c *Pod) sandboxRemedies(d demand) []report.Remedy {
+func (c *Pod) sandboxRemedies(m Measurement) []report.Remedy {
 	if k := c.Object.Spec.Containers; len(k) == 1 && !k[0].Resources.Limits.Cpu().IsZero() {
-		d.container = k[0].Name
-		return []report.Remedy{c.raiseRemedy(d)}
+		m.Container.Name = k[0].Name
+		return cpulimit.Remedies(c.Pod, m)
 	}
 	return []report.Remedy{{
 		Summary: "Raise limits.cpu of the busy container; the sandbox's limit is the sum of all. Which one is busy is not visible from outside the sandbox.",

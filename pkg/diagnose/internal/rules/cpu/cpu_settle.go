@@ -7,6 +7,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cpulimit"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -22,14 +23,14 @@ func (c *Pod) settle(k Container, f *report.Finding) {
 	if !sampled || !t.HasUsage || t.UsedCPUs < leastSettled || !k.Running() || k.Init && !k.Sidecar || c.Object.Spec.Resources != nil || c.OwnsCPUs(c.UID, k.Name) || c.starved(k) {
 		return
 	}
-	peak := max(t.UsedCPUs, c.overLife(k.Container, k.Own().Lifetime).UsedCPUs)
+	peak := max(t.UsedCPUs, k.Own().Totals().For(c.Pod, k).UsedCPUs)
 	request, limit := k.Resources.Requests.Cpu().AsApproximateFloat64(), k.Resources.Limits.Cpu().AsApproximateFloat64()
 	guaranteed := alloc.QOSClass(c.Object, c.Rules) == corev1.PodQOSGuaranteed
 	factor := 1.25
 	if guaranteed {
 		factor = 1.4
 	}
-	want := cpuQuantity(factor * peak)
+	want := cpulimit.Quantity(factor * peak)
 	if request >= peak && request <= 2*peak || limit > 0 && want.AsApproximateFloat64() >= limit {
 		return
 	}

@@ -49,7 +49,7 @@ func cpuSharedPoolCrowded(c *Pod) []report.Finding {
 			fmt.Sprintf("Container %s shares %s with requests of %s, which exceed the pool; whether it waits was not read.", k.Name, pool.text(), milliText(pool.milli)))
 		f.Headline, f.Figures = pool.headline(), []report.Figure{pool.figure()}
 		f.Because = c.Host.poolEvidence(pool)
-		f.Arithmetic = pool.arithmetic()
+		f.Arithmetic, f.Harm = pool.arithmetic(), pool.shortfall()
 		f.Remedies = poolRemedies(pool)
 		out = append(out, f)
 	}
@@ -66,7 +66,7 @@ func nodePoolCrowded(n *Node) []report.Finding {
 		fmt.Sprintf("The containers without exclusive CPUs share %s and request %s: exclusive allocations have left less than they requested.", pool.text(), milliText(pool.milli)))
 	f.Headline, f.Figures = pool.headline(), []report.Figure{pool.figure()}
 	f.Because = n.poolEvidence(pool)
-	f.Arithmetic = pool.arithmetic()
+	f.Arithmetic, f.Harm = pool.arithmetic(), pool.shortfall()
 	f.Remedies = poolRemedies(pool)
 	return []report.Finding{f}
 }
@@ -113,7 +113,7 @@ func (c *Pod) crowdedFinding(w Contention, p PoolState, confidence report.Confid
 	f.Because = append(f.Because, c.quotaEvidence(w)...)
 	f.Because = append(f.Because, c.setEvidence(w)...)
 	f.Because = append(f.Because, c.Host.poolEvidence(p)...)
-	f.Arithmetic = p.arithmetic()
+	f.Arithmetic, f.Harm = p.arithmetic(), w.waited
 	f.Remedies = poolRemedies(p)
 	return f
 }
@@ -130,6 +130,11 @@ func (n *Node) poolEvidence(p PoolState) []report.Evidence {
 		out = append(out, report.Evidence{Source: "api:pods/" + t.pod.Namespace + "/" + t.pod.Name, Field: "resources.requests.cpu", Value: milliText(t.milli), Means: "shares the pool: " + t.what})
 	}
 	return out
+}
+
+// shortfall is the share of the requests that the pool cannot serve.
+func (p PoolState) shortfall() float64 {
+	return 1 - 1000*float64(p.shared.Size())/float64(max(p.milli, 1))
 }
 
 // headline sets what is left of the CPUs against what was promised.

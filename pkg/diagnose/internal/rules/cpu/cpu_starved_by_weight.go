@@ -11,6 +11,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cpulimit"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -179,7 +180,12 @@ func (c *Pod) starvedFinding(w Contention, confidence report.Confidence) report.
 	for _, r := range w.rungs {
 		f.Because = append(f.Because, c.rungEvidence(r)...)
 	}
-	f.Arithmetic = w.shareText()
+	f.Arithmetic, f.Harm = w.shareText(), w.waited
+	if w.mostUsed() == "" {
+		f.CapCause(report.Possible) // no busy sibling was seen
+	} else {
+		f.CapCause(confidence)
+	}
 	f.Remedies = c.starvedRemedies(w)
 	if !w.sampled || !w.complete() {
 		c.Gaps.AddText("nodes/"+c.Node.Name+"/samples", "the usage or weight of some siblings was not read twice", "which siblings of "+w.Own().Label()+" use the CPUs, and how much", "two samples")
@@ -251,9 +257,9 @@ func (c *Pod) quotaEvidence(w Contention) []report.Evidence {
 		return nil
 	}
 	if !ok {
-		return w.Own().Evidence(c.Node)
+		return w.Own().Evidence()
 	}
-	return append(w.Own().Evidence(c.Node), local.Evidence(c.Host, "run-queue time under a quota, its own or one above, summed over CPUs: no thread waited longer for one")...)
+	return append(w.Own().Evidence(), local.Evidence(c.Host, "run-queue time under a quota, its own or one above, summed over CPUs: no thread waited longer for one")...)
 }
 
 func (c *Pod) setEvidence(w Contention) []report.Evidence {
@@ -360,7 +366,7 @@ func (c *Pod) moreWeight(w Contention) report.Remedy {
 	request := w.Resources.Requests.Cpu()
 	r := report.Remedy{Summary: "Raise requests.cpu of container " + w.Name + ". Its share of busy CPUs is proportional to the request; its usage was not read."}
 	if w.usedKnown && w.wants() > request.AsApproximateFloat64() {
-		want := cpuQuantity(c.generousRequest(w))
+		want := cpulimit.Quantity(c.generousRequest(w))
 		r = c.Change(w.Name, fmt.Sprintf("Raise requests.cpu to %s. Busy CPUs are shared in proportion to requests.", &want), corev1.ResourceList{corev1.ResourceCPU: want}, nil)
 	}
 	r.Effect = "The scheduler does not overcommit requests, so a request is available under contention."

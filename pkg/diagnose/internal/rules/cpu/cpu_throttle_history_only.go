@@ -5,42 +5,65 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/inuse"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// cpuThrottleHistoryOnly speaks of containers whose counters show throttling
-// in the past and none in the sample. Without a sample or PSI nothing is known of the
-// present, and where a container of the pod is throttled now its neighbours'
-// past is no answer: the rule is silent then.
+// cpuThrottleHistoryOnly reports containers whose totals show throttling that newer data do not: a sample, PSI or the recent usage.
+// It is silent while any container of the pod is throttled.
 func cpuThrottleHistoryOnly(c *Pod) []report.Finding {
 	if c.throttledNow() {
 		return nil
 	}
-	out := c.throttledBefore()
+	var out []report.Finding
+	for _, m := range cputime.Measurements(c.Pod) {
+		if m.Level == nil && m.Stopped && wasThrottled(m) && !c.OwnsCPUs(c.UID, m.Container.Name) {
+			out = append(out, c.idleNow(m))
+		}
+	}
 	for _, k := range c.CPU() {
-		own := k.Own()
-		if own.RateErr != nil && !own.QuietNow() || !everThrottled(k) {
+		own, totals := k.Own(), k.Own().Totals().For(c.Pod, k)
+		if !wasThrottled(totals) {
 			continue
 		}
-		if state, _ := c.notThrottled(k); state != facts.Yes {
+		state, quiet := c.notThrottled(k)
+		if _, start := c.startThrottled(k); start || state != facts.Yes {
 			continue
 		}
-		if _, start := c.startThrottled(k); start {
-			continue // that is what it was
+		var f report.Finding
+		switch m := own.Measure(); {
+		case m.Sampled():
+			f = c.throttledEarlier(totals, quiet.Confidence, fmt.Sprintf("in %d of %s of %s", m.Throttled, check.Plural(m.Periods, "period"), own.Between.Timed()), m.Evidence())
+		case m.Stopped:
+			f = c.throttledEarlier(totals, report.Likely, "it has not waited for a CPU in the last 5 minutes",
+				append(m.Evidence(), c.FileEvidence(own.Group.File("cpu.pressure"), "some avg300", "below 0.1", "percent of the time in which a thread waited")))
+		default:
+			continue
 		}
-		confidence, because := report.Proven, own.Evidence(c.Node)
-		now := fmt.Sprintf("in %d of %s of %s", own.Rate.Throttled, check.Plural(own.Rate.Periods, "period"), own.Between.Timed())
-		if own.RateErr != nil {
-			confidence, now = report.Likely, "it has not waited for a CPU in the last 5 minutes"
-			because = append(because, c.FileEvidence(own.Group.File("cpu.pressure"), "some avg300", "below 0.1", "percent of the time in which a thread waited"))
-		}
-		f := report.NewFinding(report.CPUThrottleHistoryOnly, confidence, c.Subject(k.Name),
-			fmt.Sprintf("Container %s was throttled in %d of %s (%s) since its cgroup was created, but %s.",
-				k.Name, own.Lifetime.Throttled, check.Plural(own.Lifetime.Periods, "period"), check.Percent(own.Lifetime.Ratio), now), because...)
-		f.Arithmetic = fmt.Sprintf("%d / %d = %s", own.Lifetime.Throttled, own.Lifetime.Periods, check.Percent(own.Lifetime.Ratio))
-		f.Remedies = []report.Remedy{{Summary: "Run this again while the container is slow.", Effect: "Only a sample under load shows whether the limit throttles it."}}
 		c.settle(k, &f)
 		out = append(out, f)
 	}
 	return out
+}
+
+// wasThrottled reports whether totals show throttling, even if it has stopped.
+func wasThrottled(m Measurement) bool { return m.Conclusive() && cputime.Significant(m.Throttle) }
+
+func (c *Pod) throttledEarlier(totals Measurement, confidence report.Confidence, now string, because []report.Evidence) report.Finding {
+	name := totals.Container.Name
+	f := report.NewFinding(report.CPUThrottleHistoryOnly, confidence, c.Subject(name), fmt.Sprintf("Container %s was throttled in %s, but %s.", name, totals.Counts(), now), because...)
+	f.Arithmetic, f.Harm = totals.Arithmetic(), totals.Harm()
+	f.Remedies = []report.Remedy{{Summary: "Run this again while the container is slow.", Effect: "Only a sample under load shows whether the limit throttles it."}}
+	return f
+}
+
+// idleNow is the finding for a container that hardly uses its quota by the recent average.
+func (c *Pod) idleNow(m Measurement) report.Finding {
+	used, e, _ := inuse.CPUOf(c.Pod, m.Container.Container)
+	f := c.throttledEarlier(m, m.Ceiling, fmt.Sprintf("uses only %s of its limit of %s now", check.Cores(used), check.Cores(m.Limit())), append(m.Evidence(), e))
+	f.Headline = fmt.Sprintf("throttled in %s of periods since start, but nearly idle now", check.Percent(m.Ratio))
+	f.Figures = append(quietFigures(m), report.Figure{Name: "usage", Text: check.Cores(used) + " now"})
+	f.Remedies[0].Summary += " If short bursts of work take too long, raise or remove limits.cpu."
+	return f
 }

@@ -27,17 +27,13 @@ func kernelQuotaBug(c *Pod) []report.Finding {
 		return nil
 	}
 	var out []report.Finding
-	for _, k := range c.CPU() {
-		l, _ := c.quotaMeters(k)
-		if l == nil {
-			continue
-		}
-		t, sampled := l.RateOrLifetime()
-		if yes, _ := l.Throttles(); !yes || !expiresSlices(t) {
+	for _, m := range c.throttled() {
+		k, t := m.Container, m.Throttle
+		if len(k.Levels) == 0 || !expiresSlices(t) {
 			continue
 		}
 		confidence := report.Likely
-		if state == cgroup.SliceExpiryPossible || !sampled {
+		if state == cgroup.SliceExpiryPossible || !m.Sampled() {
 			confidence = report.Possible
 		}
 		summary := fmt.Sprintf("Container %s is throttled in %d of %s (%s) although it uses %s of its quota; kernel %s is older than the fix of the CFS bandwidth controller, which lets unused slices of quota expire.",
@@ -47,8 +43,8 @@ func kernelQuotaBug(c *Pod) []report.Finding {
 		}
 		f := report.NewFinding(report.KernelQuotaBug, confidence, c.Subject(k.Name), summary)
 		f.Headline = fmt.Sprintf("throttled in %d of %s at only %.0f%% of its limit", t.Throttled, check.Plural(t.Periods, "period"), t.UsedOfQuota*100)
-		f.Because = append([]report.Evidence{because}, l.Evidence(c.Node)...)
-		f.Arithmetic = fmt.Sprintf("%d / %d = %s; %d µs used / (%d × %d µs) = %s of the quota", t.Throttled, t.Periods, check.Percent(t.Ratio), t.UsageUsec, t.Periods, l.Max.Quota, check.Percent(t.UsedOfQuota))
+		f.Because = append([]report.Evidence{because}, m.Evidence()...)
+		f.Arithmetic, f.Harm = m.Arithmetic(), m.Harm()
 		field, _ := c.LimitField(k.Name, corev1.ResourceCPU)
 		f.Remedies = []report.Remedy{newerKernel, {
 			Summary:  "Until then, raise " + field + ", or remove it and keep the request.",

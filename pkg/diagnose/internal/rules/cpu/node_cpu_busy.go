@@ -7,11 +7,11 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/api/resource"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cpulimit"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/exits"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -108,6 +108,7 @@ func (c *Pod) fillsNode(t nodeTime, own taker) []report.Finding {
 		return nil
 	}
 	f := report.NewFinding(report.NodeCPUBusy, report.Likely, c.Subject(""), fmt.Sprintf("The pod uses %s of the %.3g CPUs of its node, which has no idle CPU time.", check.Cores(own.cpus), t.cpus), t.because...)
+	f.Harm = t.used / t.cpus
 	f.Headline = fmt.Sprintf("the pod itself uses %.1f of its node's %.3g CPUs, and none are idle", own.cpus, t.cpus)
 	f.Remedies = []report.Remedy{{Summary: "Run the pod on a node with more CPUs, or add replicas. If this usage is unexpected, profile the program."}}
 	return []report.Finding{f}
@@ -131,6 +132,9 @@ func (n *Node) shortOfCPU(t nodeTime, subject report.Subject, waits facts.Answer
 	finding := func(code report.Code, headline string, figures []report.Figure, fix ...report.Remedy) []report.Finding {
 		f := report.NewFinding(code, confidence, subject, fmt.Sprintf("%s is short of CPU time: %s within %s.", whose, headline, t.window), t.because...)
 		f.Headline, f.Figures, f.Remedies = headline, figures, fix
+		if f.Harm = t.used / t.cpus; code == report.NodeCPUSlowed {
+			f.Harm = t.stolen / t.cpus
+		}
 		return []report.Finding{f}
 	}
 	bar := func(name string, part float64, text string) report.Figure {
@@ -199,7 +203,7 @@ func (n *Node) lessOf(most taker) report.Remedy {
 		p := podOf(facts.NewUnreadPod(n.Node, most.pod))
 		busiest := most.pod.Spec.Containers[0]
 		if len(most.pod.Spec.Containers) == 1 && most.cpus > busiest.Resources.Requests.Cpu().AsApproximateFloat64() {
-			amount := corev1.ResourceList{corev1.ResourceCPU: *resource.NewMilliQuantity(wholeMilli(most.cpus), resource.DecimalSI)}
+			amount := corev1.ResourceList{corev1.ResourceCPU: cpulimit.Quantity(most.cpus)}
 			r := p.Change(busiest.Name, fmt.Sprintf("Raise requests.cpu of %s to its usage, so that the scheduler accounts for it, or set a limit.", strings.TrimPrefix(most.name, "pod ")), amount, nil)
 			return r
 		}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -42,37 +43,45 @@ func throttlingFamily() bundletest.Family {
 	parent := "cpu-parent-throttled@app proven"
 	history := "cpu-throttle-history-only@app proven"
 	quiet := "cpu-not-throttled@app proven"
+	recurring := "cpu-quota-throttled@app likely"
+	old, idle := bundletest.Counts(20_000, 19_000, 1_800_000_000, 95_000_000), bundletest.CPUCounts{}
 	return bundletest.Family{Name: "throttling", Codes: []report.Code{
 		report.CPUQuotaOnExclusiveCPUs, report.CPUQuotaThrottled, report.CPUQuotaBurstThrottled, report.CPUParentThrottled,
 		report.CPUNotThrottled, report.CPUThrottleHistoryOnly, report.CPULimitBelowNodeCPUs,
 	}, Cases: []bundletest.RuleCase{
-		{Name: "a busy thread on 50m", On: bundletest.ThrottledPod, Want: []string{quota}, Text: []string{"300 of 300 periods (100%)", "5 ms", `"limits":{"cpu":"2"}`}},
+		{Name: "a busy thread on 50m", On: bundletest.ThrottledPod, Want: []string{quota}, Reason: check.ReasonSustainedThrottling, CauseConfidence: report.Proven, Edits: []string{"limits.cpu=2"}},
 		{Name: "2 in 5 periods cut short, half of the quota used", On: bundletest.ThrottledPod, Edit: both(young, bundletest.Counts(300, 120, 8_400_000, 750_000)),
-			Want: []string{burst}, Text: []string{"120 of 300 periods (40%)", "50% of the quota"}},
+			Want: []string{burst}, Reason: check.ReasonOccasionalThrottling, CauseConfidence: report.Proven},
 		{Name: "94.9% of the quota used", On: bundletest.ThrottledPod, Edit: both(young, bundletest.Counts(300, 120, 8_400_000, 1_423_500)), Want: []string{burst}},
 		{Name: "95% of the quota used", On: bundletest.ThrottledPod, Edit: both(young, bundletest.Counts(300, 120, 8_400_000, 1_425_000)), Want: []string{quota}},
 		{Name: "half of the quota used, yet every period cut short", On: bundletest.ThrottledPod, Edit: both(young, bundletest.Counts(300, 300, 8_400_000, 750_000)), Want: []string{quota}},
-		{Name: "less than 1% of the periods", On: bundletest.ThrottledPod, Edit: both(young, bundletest.Counts(300, 2, 100_000, 750_000)), Want: []string{quiet}, Text: []string{"2 of 300 periods"}},
+		{Name: "less than 1% of the periods", On: bundletest.ThrottledPod, Edit: both(young, bundletest.Counts(300, 2, 100_000, 750_000)), Want: []string{quiet}},
 		{Name: "1% of the periods", On: bundletest.ThrottledPod, Edit: both(young, bundletest.Counts(300, 3, 100_000, 750_000)), Want: []string{burst}},
 		{Name: "stalls of several CPUs in one period", On: bundletest.ThrottledPod, Edit: both(young, bundletest.Counts(300, 300, 80_000_000, 1_500_000)),
-			Want: []string{quota}, Text: []string{"at least 3 CPUs were throttled together"}},
+			Want: []string{quota}, Reason: check.ReasonSustainedThrottling, Edits: []string{"limits.cpu=3"}},
 
 		{Name: "50 periods, and idle for 26 of 31 seconds", On: bundletest.ThrottledPod, Edit: both(young, bundletest.Counts(50, 50, 4_750_000, 250_000)), Want: []string{burst}, Text: []string{"8m of a limit of 50m"}},
 		{Name: "49 periods", On: bundletest.ThrottledPod, Edit: both(young, bundletest.Counts(49, 49, 4_655_000, 245_000)), Want: []string{"cpu-quota-burst-throttled@app likely"}},
 		{Name: "9 periods of a young container", On: bundletest.ThrottledPod, Edit: both(bundletest.CPUCounts{}, bundletest.Counts(9, 9, 855_000, 45_000)), Want: nil},
-		{Name: "9 periods of an old container", On: bundletest.ThrottledPod, Edit: both(bundletest.Counts(20_000, 19_000, 1_800_000_000, 95_000_000), bundletest.Counts(9, 9, 855_000, 45_000)), Want: nil},
+		{Name: "9 periods of an old container", On: bundletest.ThrottledPod, Edit: both(old, bundletest.Counts(9, 9, 855_000, 45_000)), Want: []string{recurring}},
 		{Name: "a container that was idle in the sample", On: bundletest.ThrottledPod, Edit: both(young, bundletest.CPUCounts{}), Want: []string{quiet}},
-		{Name: "throttled before, idle now", On: bundletest.ThrottledPod, Edit: both(bundletest.Counts(20_000, 19_000, 1_800_000_000, 95_000_000), bundletest.CPUCounts{}), Want: []string{history},
-			Text: []string{"19000 of 20000 periods (95%)", "0 of 0 periods"}},
-		{Name: "throttled before, busy below the limit now", On: bundletest.ThrottledPod, Edit: both(bundletest.Counts(20_000, 19_000, 1_800_000_000, 95_000_000), bundletest.Counts(300, 0, 0, 600_000)), Want: []string{history}},
+		{Name: "throttled before, and no wait for minutes", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(both(old, idle), func(b *bundletest.Bundle) { b.Waits("app", 0) }),
+			Want: []string{history}, NoEdits: true},
+		{Name: "a sample between two bursts", On: bundletest.ThrottledPod, Edit: both(old, idle), Want: []string{recurring}, Reason: check.ReasonSustainedThrottling, Edits: []string{"limits.cpu=1"}},
+		{Name: "idle after throttling that a start explains", On: bundletest.ThrottledPod, Edit: both(bundletest.Counts(6000, 5900, 560_000_000, 29_500_000), idle), Want: []string{history}},
+		{Name: "idle after the limit was raised in place", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(both(old, idle), func(b *bundletest.Bundle) {
+			b.Put("app", "cpu.max", "100000 100000")
+			b.Put(bundletest.PodGroup, "cpu.max", "100000 100000")
+		}), Want: []string{history}},
+		{Name: "throttled before, busy below the limit now", On: bundletest.ThrottledPod, Edit: both(old, bundletest.Counts(300, 0, 0, 600_000)), Want: []string{history}},
 		{Name: "under 1% of its life", On: bundletest.ThrottledPod, Edit: both(bundletest.Counts(20_000, 190, 18_000_000, 50_000_000), bundletest.Counts(300, 0, 0, 600_000)), Want: []string{quiet}},
 		{Name: "only the pod's meter of the one limit moves", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {
 			b.CPU("app", young, bundletest.Counts(300, 0, 0, 1_500_000))
 			b.CPU(bundletest.PodGroup, young, busy)
 			b.Inherits("app", 28_000_000)
-		}, Want: []string{quota}, Text: []string{"at the pod's cgroup"}},
+		}, Want: []string{quota}, Reason: check.ReasonSustainedThrottling, Edits: []string{"limits.cpu=1"}},
 
-		{Name: "one reading", On: bundletest.ThrottledPod, Edit: (*bundletest.Bundle).OneReading, Want: []string{"cpu-quota-throttled@app likely"}, Text: []string{"since the container's cgroup was created"}},
+		{Name: "one reading", On: bundletest.ThrottledPod, Edit: (*bundletest.Bundle).OneReading, Want: []string{"cpu-quota-throttled@app likely"}, Reason: check.ReasonSustainedThrottling, CauseConfidence: report.Likely},
 		{Name: "one reading of a quiet life", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {
 			both(young, bundletest.CPUCounts{})(b)
 			b.OneReading()
@@ -81,7 +90,7 @@ func throttlingFamily() bundletest.Family {
 			a, z := "nodes/smt2/samples/0/at.json", "nodes/smt2/samples/1/at.json"
 			b.Files[a], b.Files[z] = b.Files[z], b.Files[a]
 		}, Want: []string{"cpu-quota-throttled@app likely"}},
-		{Name: "counters went down", On: bundletest.ThrottledPod, Edit: both(bundletest.Counts(20_000, 19_000, 1_800_000_000, 95_000_000), bundletest.Counts(-19_000, -18_500, -1_790_000_000, -94_000_000)), Want: nil},
+		{Name: "counters went down", On: bundletest.ThrottledPod, Edit: both(old, bundletest.Counts(-19_000, -18_500, -1_790_000_000, -94_000_000)), Want: nil},
 		{Name: "the container's counters went down", On: bundletest.SidecarPod, Edit: func(b *bundletest.Bundle) {
 			b.CPU("app", bundletest.Counts(20_000, 19_000, 1_800_000_000, 95_000_000), bundletest.Counts(-19_000, -18_500, -1_790_000_000, -94_000_000))
 		}, Want: []string{"cpu-throttle-history-only@proxy proven"}},
@@ -130,7 +139,7 @@ func throttlingFamily() bundletest.Family {
 			b.Inherits("a", 25_000_000)
 		}, Want: []string{"cpu-parent-throttled@a proven", "cpu-not-throttled@b proven"}, Text: []string{"the pod's cgroup"}},
 		{Name: "a pod-level limit, which the cgroup of a container without one has too", On: bundletest.PodLevelPod, Want: []string{"cpu-quota-throttled@a proven"},
-			Text: []string{"pod's limit of 200m", `"resources":{"limits":{"cpu":"`}},
+			Edits: []string{"spec.resources.limits.cpu=2"}},
 		{Name: "a sidecar pod whose sum is spent by the app", On: bundletest.SidecarPod, Edit: func(b *bundletest.Bundle) {
 			b.CPU("app", young, bundletest.Counts(300, 0, 0, 8_000_000))
 			b.CPU(bundletest.PodGroup, young, bundletest.Counts(300, 280, 20_000_000, 12_000_000))

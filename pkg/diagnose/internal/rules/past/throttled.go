@@ -7,25 +7,19 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/api/resource"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cpulimit"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
 	"github.com/noderes/kubectl-noderes/pkg/prometheus"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-const (
-	// cutShort is the part of a time's periods from which on throttling is worth telling.
-	cutShort = 0.05
-	// leastThrottled is how long it has to last in all: a start alone is no trouble.
-	leastThrottled = 10 * time.Minute
-)
-
 // spans is how long and how much something was the case.
 type spans struct {
 	lasted time.Duration
-	// worst is the time with the highest share.
+	// worst is the step with the most throttled periods, or seconds of waiting, per second.
 	worst prometheus.Share
 	// all sums up the times that count.
 	all prometheus.Share
@@ -51,7 +45,7 @@ func (c *Pod) spansOf(shares []prometheus.Share, least float64) spans {
 		s.lasted += time.Duration(part * float64(x.Until.Sub(x.From)))
 		s.all.Part += x.Part
 		s.all.Whole += x.Whole
-		if x.Ratio() > s.worst.Ratio() || s.worst.From.IsZero() {
+		if s.worst.From.IsZero() || perSecond(x) > perSecond(s.worst) {
 			s.worst = x
 		}
 		if s.all.From.IsZero() {
@@ -62,6 +56,8 @@ func (c *Pod) spansOf(shares []prometheus.Share, least float64) spans {
 	return s
 }
 
+func perSecond(s prometheus.Share) float64 { return s.Part / max(s.Until.Sub(s.From).Seconds(), 1) }
+
 // steady leaves out what was while containers started: that they need more then is no trouble, unless it goes on.
 func steady(shares []prometheus.Share) []prometheus.Share {
 	var out []prometheus.Share
@@ -71,14 +67,14 @@ func steady(shares []prometheus.Share) []prometheus.Share {
 			out = append(out, s)
 		}
 		if !s.Starting {
-			goesOn = s.Ratio() >= cutShort
+			goesOn = s.Ratio() >= cputime.FrequentShare
 		}
 	}
 	slices.Reverse(out)
 	return out
 }
 
-// throttled tells of containers that a CPU limit held back, by their own limit or by that of their pod.
+// throttled reports containers that their own or their pod's CPU limit throttled.
 func throttled(c *Pod) []report.Finding {
 	var out []report.Finding
 	for _, container := range c.History.Containers(c.name) {
@@ -94,85 +90,78 @@ func throttled(c *Pod) []report.Finding {
 	return out
 }
 
-// throttledBy reads the counters of one cgroup, a container's or the pod's, which hold a subject back.
-func (c *Pod) throttledBy(cgroup, subject string) (report.Finding, bool) {
+// throttledSpans are the steps in which a cgroup was throttled, and whether that lasted longer than a start explains. A history has
+// no throttled time, so only frequent throttling counts.
+func (c *Pod) throttledSpans(cgroup string) ([]prometheus.Share, spans, bool) {
 	shares := steady(c.History.Throttled(c.name, cgroup))
-	s := c.spansOf(shares, cutShort)
-	if s.lasted < leastThrottled {
+	s := c.spansOf(shares, cputime.FrequentShare)
+	return shares, s, s.lasted >= cputime.BeyondStartup
+}
+
+// throttledBy judges a subject by the worst step of one cgroup, a container's or for "" the pod's, and adds the course over time.
+func (c *Pod) throttledBy(cgroup, subject string) (report.Finding, bool) {
+	shares, s, long := c.throttledSpans(cgroup)
+	if !long {
 		return report.Finding{}, false
 	}
-	limit, known := c.History.Limit(string(corev1.ResourceCPU), c.name, cgroup, s.worst.Until)
-	if !known {
-		limit, known = c.specLimit(cgroup, corev1.ResourceCPU)
-	}
-	whose, of := "its own limit", ""
+	m := c.measure(cgroup, subject, s.worst)
+	f := cpulimit.Finding(c.Pod, m)
+	limit := "its own limit"
 	if cgroup == "" {
-		whose = "the pod's limit"
+		limit = "the pod's limit"
 	}
-	if known {
-		of = " of " + check.Cores(limit)
+	if m.Limited() {
+		limit += " of " + check.Cores(m.Limit())
 	}
-	code := report.CPUQuotaThrottled
-	used := c.usedOf(cgroup, limit, s.worst)
-	if known && used > 0 && used < 0.8 {
-		code = report.CPUQuotaBurstThrottled
-	}
-	what := "Container " + subject
-	if subject == "" {
-		what = "The pod"
-	}
-	f := report.NewFinding(code, report.Likely, c.Subject(subject), fmt.Sprintf("%s was throttled for %s %s by %s%s: %s of its periods were throttled then, %s at worst (%s).",
-		what, check.Lasted(s.lasted), c.since(), whose, of, check.Percent(rounded(s.all.Ratio())), check.Percent(rounded(s.worst.Ratio())), c.clock(s.worst.Until)))
-	f.State, f.Reason = "was throttled", cputime.ReasonOf(s.all.Ratio())
-	f.Headline = fmt.Sprintf("throttled for %s %s by %s%s", check.Lasted(s.lasted), c.since(), whose, of)
-	f.Arithmetic = fmt.Sprintf("%.0f / %.0f periods = %s", s.all.Part, s.all.Whole, check.Percent(rounded(s.all.Ratio())))
-	f.Because = []report.Evidence{
-		{Source: source(prometheus.ThrottledPeriods), Field: "throttled", Value: fmt.Sprintf("+%.0f", s.all.Part), Means: "throttled periods in that time"},
-		{Source: source(prometheus.Periods), Field: "periods", Value: fmt.Sprintf("+%.0f", s.all.Whole), Means: "periods in which something ran"},
-	}
+	f.State, f.Headline = "was throttled", fmt.Sprintf("throttled for %s %s by %s", check.Lasted(s.lasted), c.since(), limit)
+	f.Summary += fmt.Sprintf(" The peak was at %s. Throttling lasted %s %s, in %s of the periods.", c.clock(s.worst.Until), check.Lasted(s.lasted), c.since(), check.Percent(rounded(s.all.Ratio())))
+	f.Harm = s.all.Ratio() * c.shareOfWindow(s.lasted)
+
 	joined := c.History.Join(shares, cells)
-	f.Figures, f.Course = c.strip("throttled", "", func(cell int) rune { return shareMark(joined[cell], cutShort) })
-	if waits := c.spansOf(c.History.Waited(prometheus.CPUWaiting, c.name, cgroup), cutShort); waits.worst.Whole > 0 {
+	var strip []report.Figure
+	strip, f.Course = c.strip("throttled", "", func(cell int) rune { return shareMark(joined[cell], cputime.FrequentShare) })
+	if waits := c.spansOf(c.History.Waited(prometheus.CPUWaiting, c.name, cgroup), cputime.FrequentShare); waits.worst.Whole > 0 {
 		share := waits.worst.Ratio()
-		f.Figures = append(f.Figures, report.Figure{Name: "waiting", Share: &share, Text: check.Percent(share) + " of the time for a CPU at the peak, " + c.clock(waits.worst.Until)})
+		strip = append(strip, report.Figure{Name: "waiting", Share: &share, Text: check.Percent(share) + " of the time for a CPU at the peak, " + c.clock(waits.worst.Until)})
 	}
-	f.Remedies = c.moreCPU(cgroup, subject, limit, known, used, s)
+	f.Figures = report.Figures(append(strip, f.Figures...)).Top(report.MaxFigures)
+	if cgroup == "" && c.Object.Spec.Resources != nil {
+		m.Container = cputime.Container{} // the pod-level limit is the one to raise
+		f.Remedies = cpulimit.Remedies(c.Pod, m)
+	}
+	if r, ok := c.raised(subject, corev1.ResourceCPU, m.Limit()); ok && m.Limited() {
+		f.Remedies = []report.Remedy{r}
+	}
 	return f, true
 }
 
-// usedOf is the part of a limit that was used in some time, 0 where it is not known.
-func (c *Pod) usedOf(cgroup string, limit float64, at prometheus.Share) float64 {
-	for _, g := range c.History.Growths(prometheus.CPUSeconds, c.name, cgroup) {
-		if g.Until.Equal(at.Until) && g.Span() > 0 && limit > 0 {
-			return g.By / g.Span().Seconds() / limit
-		}
-	}
-	return 0
+func (c *Pod) shareOfWindow(d time.Duration) float64 {
+	return d.Seconds() / max(c.History.Until.Sub(c.History.From).Seconds(), 1)
 }
 
-// moreCPU is one generous step in whole CPUs. A history has no runnable threads, and below one CPU a single thread exhausts the quota.
-func (c *Pod) moreCPU(cgroup, subject string, limit float64, known bool, used float64, s spans) []report.Remedy {
-	if !known || limit <= 0 {
-		return nil
+// measure is one step of a cgroup's history, under the limit of that time.
+func (c *Pod) measure(group, subject string, step prometheus.Share) cputime.Measurement {
+	limit, known := c.History.Limit(string(corev1.ResourceCPU), c.name, group, step.Until)
+	if !known {
+		limit, _ = c.specLimit(group, corev1.ResourceCPU)
 	}
-	if r, ok := c.raised(subject, corev1.ResourceCPU, limit); ok {
-		return []report.Remedy{r}
+	because := []report.Evidence{
+		{Source: source(prometheus.ThrottledPeriods), Field: "throttled", Value: fmt.Sprintf("+%.0f", step.Part), Means: "throttled periods at the peak, " + c.between(step.From, step.Until)},
+		{Source: source(prometheus.Periods), Field: "periods", Value: fmt.Sprintf("+%.0f", step.Whole), Means: "periods with runnable threads then"},
 	}
-	bursts := used > 0 && used < 0.8
-	size := *resource.NewQuantity(int64(math.Ceil(2*min(limit, 1e6))), resource.DecimalSI)
-	limits := corev1.ResourceList{corev1.ResourceCPU: size}
-	why := fmt.Sprintf("Raise limits.cpu to %s as a generous step, then run this again. Peak usage was at the limit, so demand is unknown.", check.Cores(size.AsApproximateFloat64()))
-	if bursts {
-		why = fmt.Sprintf("Raise limits.cpu to %s as a generous step, then run this again. At the peak, bursts throttled %s of periods at an average usage of only %s.",
-			check.Cores(size.AsApproximateFloat64()), check.Percent(rounded(s.worst.Ratio())), check.Percent(rounded(used)))
+	used := math.NaN()
+	growths := c.History.Growths(prometheus.CPUSeconds, c.name, group)
+	if i := slices.IndexFunc(growths, func(g prometheus.Growth) bool { return g.From.Equal(step.From) && g.Until.Equal(step.Until) }); i >= 0 {
+		used = growths[i].By
+		because = append(because, report.Evidence{Source: source(prometheus.CPUSeconds), Field: "usage", Value: fmt.Sprintf("+%.1f", used), Means: "seconds of CPU used then"})
 	}
-	if cgroup == "" && c.Object.Spec.Resources != nil {
-		return []report.Remedy{c.ChangePod(why, nil, limits)}
+	counters := cputime.Counters(math.Round(step.Whole), math.Round(min(step.Part, step.Whole)), math.NaN(), used)
+	m := cputime.FromCounters(cputime.HistoryPeak, counters, step.Until.Sub(step.From), cputime.QuotaFor(c.Pod, limit), because...)
+	m.Container.Name = subject
+	if i := slices.IndexFunc(c.Containers(), func(k facts.Container) bool { return k.Name == subject }); i >= 0 {
+		m.Container.Container = c.Containers()[i]
 	}
-	if subject == "" {
-		return nil
-	}
-	return []report.Remedy{c.Change(subject, why, nil, limits)}
+	return m
 }
 
 func rounded(ratio float64) float64 { return math.Round(ratio*100) / 100 }

@@ -20,7 +20,8 @@ const (
 func waitedForCPU(c *Pod) []report.Finding {
 	var out []report.Finding
 	for _, container := range c.History.Containers(c.name) {
-		if c.spansOf(steady(c.History.Throttled(c.name, container)), cutShort).lasted >= leastThrottled || c.spansOf(steady(c.History.Throttled(c.name, "")), cutShort).lasted >= leastThrottled {
+		_, _, own := c.throttledSpans(container)
+		if _, _, pod := c.throttledSpans(""); own || pod {
 			continue
 		}
 		shares := steady(c.History.Waited(prometheus.CPUWaiting, c.name, container))
@@ -31,7 +32,7 @@ func waitedForCPU(c *Pod) []report.Finding {
 		f := report.NewFinding(report.CPUStarvedByWeight, report.Possible, c.Subject(container), fmt.Sprintf(
 			"A thread of container %s waited for a CPU for %s of the time over %s %s, at worst %s (%s), and was not throttled: other containers used the CPUs, or it has more threads than CPUs.",
 			container, check.Percent(rounded(s.all.Ratio())), check.Lasted(s.lasted), c.since(), check.Percent(rounded(s.worst.Ratio())), c.clock(s.worst.Until)))
-		f.Severity, f.State = report.Info, "waited for CPU"
+		f.Severity, f.State, f.Harm = report.Info, "waited for CPU", s.all.Ratio()*c.shareOfWindow(s.lasted)
 		f.Headline = fmt.Sprintf("waited for a CPU for %s %s, without being throttled", check.Lasted(s.lasted), c.since())
 		f.Because = []report.Evidence{{Source: source(prometheus.CPUWaiting), Field: "waited", Value: fmt.Sprintf("+%.0f", s.all.Part), Means: fmt.Sprintf("seconds of %.0f in which some thread waited", s.all.Whole)}}
 		joined := c.History.Join(shares, cells)

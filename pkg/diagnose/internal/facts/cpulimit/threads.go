@@ -1,4 +1,4 @@
-package cpu
+package cpulimit
 
 import (
 	"bytes"
@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/profile"
@@ -14,9 +15,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// runtimeThreads is what is known of a container's threads and of the runtime that starts them.
-type runtimeThreads struct {
-	threads int // 0 where not known
+// Threads is what is known of a container's threads and of the runtime that starts them.
+type Threads struct {
+	count   int // 0 where not known
 	runtime program.Name
 	// observed: the runtime is more than a guess from the image name. notGo: its signal handlers rule Go out.
 	observed, notGo bool
@@ -25,7 +26,7 @@ type runtimeThreads struct {
 	settings []profile.Flag
 	// derived are variables that the spec fills from another source, such as limits.cpu.
 	derived  []string
-	evidence []report.Evidence
+	Evidence []report.Evidence
 }
 
 const (
@@ -37,23 +38,24 @@ const (
 // computeVariables size pools of threads that compute. Lowering one of those that size pools for I/O would only queue requests.
 var computeVariables = []string{goThreads, openMPThreads, "OPENBLAS_NUM_THREADS", "MKL_NUM_THREADS", "DOTNET_PROCESSOR_COUNT", "TOKIO_WORKER_THREADS", "RAYON_NUM_THREADS"}
 
-// threadsOf counts a container's threads, and finds what starts them.
-func (c *Pod) threadsOf(k Container) runtimeThreads {
-	r := c.runtimeOf(k.Container)
-	g := k.Own().Group
-	if n, err := g.PIDsCurrent(); err == nil && n > 0 && n < 1<<22 {
-		r.threads = int(n)
-		r.evidence = slices.Insert(r.evidence, 0, c.FileEvidence(g.File("pids.current"), "", fmt.Sprint(n), "processes and threads that share the quota"))
+// tasksIn counts the processes and threads of a cgroup, 0 if unknown.
+func tasksIn(g cgroup.Group) int {
+	if n, err := g.PIDsCurrent(); err == nil && n < 1<<22 {
+		return int(n)
 	}
-	return r
+	return 0
 }
 
-// runtimeOf is threadsOf for a container whose cgroup may not have been read.
-func (c *Pod) runtimeOf(k facts.Container) runtimeThreads {
-	p := profile.Of(c.Pod, k)
-	r := runtimeThreads{runtime: p.Runtime.Name, observed: p.Basis > profile.ByImage, evidence: slices.Clone(p.Because)}
+// ThreadsOf counts a container's threads, and finds what starts them.
+func ThreadsOf(c *facts.Pod, k facts.Container) Threads {
+	p := profile.Of(c, k)
+	r := Threads{runtime: p.Runtime.Name, observed: p.Basis > profile.ByImage, Evidence: slices.Clone(p.Because)}
 	for _, process := range p.Processes {
-		r.threads, r.largest = min(r.threads+process.Threads, 1<<22), max(r.largest, process.Threads)
+		r.count, r.largest = min(r.count+process.Threads, 1<<22), max(r.largest, process.Threads)
+	}
+	if g, ok := c.QuotaGroup(k.Name); ok && tasksIn(g) > 0 {
+		r.count = tasksIn(g)
+		r.Evidence = slices.Insert(r.Evidence, 0, c.FileEvidence(g.File("pids.current"), "", fmt.Sprint(r.count), "processes and threads that share the quota"))
 	}
 	if len(p.Processes) > 0 && r.runtime != program.Go {
 		status, _ := fs.ReadFile(c.FS, fmt.Sprintf("proc/%d/status", p.Processes[0].PID))
@@ -62,7 +64,7 @@ func (c *Pod) runtimeOf(k facts.Container) runtimeThreads {
 	for _, f := range slices.Backward(p.Flags) {
 		sizes := f.Role == program.CPUs || f.Role == program.Threads || f.Role == program.Workers
 		if sizes && !slices.ContainsFunc(r.settings, func(s profile.Flag) bool { return s.Name == f.Name }) {
-			r.settings, r.evidence = append(r.settings, f), append(r.evidence, f.Evidence)
+			r.settings, r.Evidence = append(r.settings, f), append(r.Evidence, f.Evidence)
 		}
 	}
 	for _, e := range k.Env {
@@ -73,13 +75,13 @@ func (c *Pod) runtimeOf(k facts.Container) runtimeThreads {
 		if field := e.ValueFrom.ResourceFieldRef; field != nil {
 			source = "from " + check.Clip(field.Resource)
 		}
-		r.derived, r.evidence = append(r.derived, e.Name), append(r.evidence, c.PodField(k.Field("spec")+".env["+e.Name+"]", source, "sizes the program"))
+		r.derived, r.Evidence = append(r.derived, e.Name), append(r.Evidence, c.PodField(k.Field("spec")+".env["+e.Name+"]", source, "sizes the program"))
 	}
 	return r
 }
 
 // setting is the value of a flag or variable, 0 if it is not set to a number.
-func (r runtimeThreads) setting(name string) int {
+func (r Threads) setting(name string) int {
 	for _, s := range r.settings {
 		if s.Name == name {
 			return int(s.Number)
@@ -88,12 +90,12 @@ func (r runtimeThreads) setting(name string) int {
 	return 0
 }
 
-// parallel is how many threads can run at once, 0 where not known: all there are, and of a Go program no more than GOMAXPROCS.
-func (r runtimeThreads) parallel() int {
-	if n := r.setting(goThreads); n > 0 && (r.threads == 0 || n < r.threads && r.threads <= r.largest+1 || r.largest == 0 && n < r.threads) {
+// Parallel is how many threads can run at once, 0 where not known: all there are, and of a Go program no more than GOMAXPROCS.
+func (r Threads) Parallel() int {
+	if n := r.setting(goThreads); n > 0 && (r.count == 0 || n < r.count && r.count <= r.largest+1 || r.largest == 0 && n < r.count) {
 		return n
 	}
-	return r.threads
+	return r.count
 }
 
 // threadPool is a pool of compute threads that environment variables size.
@@ -106,7 +108,7 @@ type threadPool struct {
 }
 
 // poolAbove finds a pool of more than n threads, given that atOnce of them ran together on a node with so many CPUs.
-func (r runtimeThreads) poolAbove(n, atOnce, cpus int) (threadPool, bool) {
+func (r Threads) poolAbove(n, atOnce, cpus int) (threadPool, bool) {
 	var p threadPool
 	for _, s := range r.settings {
 		if slices.Contains(computeVariables, s.Name) && int(s.Number) > n {
@@ -129,8 +131,8 @@ func (r runtimeThreads) poolAbove(n, atOnce, cpus int) (threadPool, bool) {
 	return p, false
 }
 
-// knob says how to set the number of threads, by what the process is.
-func (r runtimeThreads) knob(n int) string {
+// Advice says how to set the number of threads, by what the process is.
+func (r Threads) Advice(n int) string {
 	text, known := map[program.Name]string{
 		program.JVM:    fmt.Sprintf("the application's thread pools, and %s=%d (the default is the limit, rounded up)", javaCount, n),
 		program.NodeJS: "UV_THREADPOOL_SIZE (4 by default, beside the main thread and V8's own workers), and the number of worker processes",
@@ -155,4 +157,19 @@ func (r runtimeThreads) knob(n int) string {
 		text += "; it has " + strings.Join(set, " and ")
 	}
 	return text
+}
+
+// JavaNote says how an older JVM counts CPUs in a container without a limit, "" if that is no concern. Until 8u352, 11.0.17 and
+// 17.0.5 it took the request for the number of CPUs, except that it ignored a request of exactly 1 CPU.
+func (r Threads) JavaNote(k facts.Container, cpus int) string {
+	request := k.Resources.Requests.Cpu().MilliValue()
+	counted := max(1, (request+999)/1000)
+	if r.runtime != program.JVM || counted >= int64(cpus) || r.setting(javaCount) > 0 {
+		return ""
+	}
+	sees := fmt.Sprintf("%s of %d", check.Plural(counted, "CPU"), cpus)
+	if request == 1000 {
+		sees = fmt.Sprintf("all %d CPUs", cpus)
+	}
+	return fmt.Sprintf("Java before 11.0.17 and 17.0.5 sees %s, based on requests.cpu; %s overrides that.", sees, javaCount)
 }

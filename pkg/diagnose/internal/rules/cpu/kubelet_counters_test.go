@@ -8,6 +8,8 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/kubeletstats"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -59,8 +61,8 @@ func countersFamily() bundletest.Family {
 	none := [4]float64{1000, 0, 1, 0}
 	return bundletest.Family{Name: "the kubelet's counters", Codes: []report.Code{report.CPUQuotaThrottled, report.CPUQuotaBurstThrottled, report.CPUNotThrottled, report.CPUThrottleHistoryOnly}, Cases: []bundletest.RuleCase{
 		{Name: "use at the quota", On: bundletest.ThrottledPod, Edit: metrics([4]float64{1000, 990, 5, 5000}, none), Want: []string{quota},
-			Text: []string{"990 of 1000 periods (99%) since it started", "limit of 50m", "kubelet:/metrics/cadvisor", "5000000 µs used / (1000 × 5000 µs) = 100% of the quota"}},
-		{Name: "a part of the periods", On: bundletest.ThrottledPod, Edit: metrics([4]float64{1000, 100, 2, 5000}, none), Want: []string{burst}, Text: []string{"100 of 1000 periods (10%)"}},
+			Reason: check.ReasonSustainedThrottling, CauseConfidence: report.Likely, Edits: []string{"limits.cpu=1"}, Text: []string{facts.CadvisorSource}},
+		{Name: "a part of the periods", On: bundletest.ThrottledPod, Edit: metrics([4]float64{1000, 100, 2, 5000}, none), Want: []string{burst}, Reason: check.ReasonOccasionalThrottling, CauseConfidence: report.Possible, Edits: []string{"limits.cpu=1"}},
 		{Name: "a part of the periods, with little use on a large node", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(metrics([4]float64{1000, 100, 2, 5000}, none), func(b *bundletest.Bundle) {
 			b.Object().Status.Capacity[corev1.ResourceCPU] = resource.MustParse("50")
 		}), Want: []string{burst}, Text: []string{`"key":"Bursts"`, "GOMAXPROCS=1"}},
@@ -70,11 +72,11 @@ func countersFamily() bundletest.Family {
 		{Name: "a part of the periods, with the counters of throttling alone", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(metrics([4]float64{1000, 339, 2, 5000}, none), func(b *bundletest.Bundle) {
 			name := "nodes/" + b.Node + "/metrics-cadvisor.txt"
 			b.Files[name] = withoutLines(withoutLines(b.Files[name], "container_spec_cpu"), "container_cpu_cfs_throttled_seconds")
-		}), Want: []string{burst}, Text: []string{"339 of 1000 periods", "which the counters lack"}, Lacks: []string{kubeletstats.Quota}},
+		}), Want: []string{burst}, Reason: check.ReasonOccasionalThrottling, Edits: []string{"limits.cpu=1"}, Lacks: []string{kubeletstats.Quota}},
 		{Name: "most periods, and next to nothing now", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(metrics([4]float64{1000, 990, 5, 5000}, none), usesNow(1e5)), Want: []string{"cpu-throttle-history-only@app likely"},
-			Text: []string{"990 of 1000 periods", "kubelet:/stats/summary"}},
+			NoEdits: true, Text: []string{"kubelet:/stats/summary"}},
 		{Name: "most periods, and all of it now", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(metrics([4]float64{1000, 990, 5, 5000}, none), usesNow(5e7)), Want: []string{quota}},
-		{Name: "hardly ever", On: bundletest.ThrottledPod, Edit: metrics([4]float64{1000, 9, 2, 5000}, none), Want: []string{quiet}, Text: []string{"9 of 1000 periods"}},
+		{Name: "hardly ever", On: bundletest.ThrottledPod, Edit: metrics([4]float64{1000, 9, 2, 5000}, none), Want: []string{quiet}},
 		{Name: "hardly ever, but the pod's own limit is", On: bundletest.ThrottledPod, Edit: metrics([4]float64{1000, 0, 2, 5000}, [4]float64{1000, 500, 2, 5000}), Want: nil},
 		{Name: "9 periods", On: bundletest.ThrottledPod, Edit: metrics([4]float64{9, 9, 1, 5000}, none), Want: nil},
 		{Name: "no quota", On: bundletest.ThrottledPod, Edit: metrics([4]float64{1000, 990, 5, 0}, none), Want: nil},

@@ -1,0 +1,176 @@
+package cpulimit
+
+import (
+	"fmt"
+	"math"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/profile"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// demand is what a throttled container, or pod, would use without its quota. Usage cannot show that, because the quota caps it.
+// The threads that were runnable do: each can use one CPU at most.
+type demand struct {
+	cputime.Measurement
+	cpus    int // that it may run on, 0 if unknown
+	threads Threads
+	// runnable is the average number of runnable threads by schedstat, 0 if unknown.
+	runnable float64
+}
+
+func demandOf(c *facts.Pod, m cputime.Measurement) demand {
+	k := m.Container
+	d := demand{Measurement: m, cpus: cputime.UsableCPUs(c, k.Name)}
+	switch {
+	case c.Sandboxed: // the threads that the node sees are those of the sandbox
+	case k.Name != "":
+		d.threads = ThreadsOf(c, k.Container)
+	case m.Level != nil:
+		d.threads.count = tasksIn(m.Level.Group)
+	}
+	if len(k.Levels) == 0 {
+		return d
+	}
+	// The pod's and the container's quota each count only their own part of the wait; cpu.stat.local has both.
+	if local, ok := c.GrowthOf(k.Own().Group, facts.LocalThrottled); ok && m.Sampled() && m.Throttled > 0 && local.Usec > m.ThrottledUsec {
+		d.ThrottledUsec, d.MeanStallUsec = local.Usec, float64(local.Usec)/float64(m.Throttled)
+	}
+	if a, ok := profile.Of(c, k.Container).Activity(); ok {
+		d.runnable = a.Runnable()
+	}
+	return d
+}
+
+// used is the average usage in CPUs: over wall time where that is known, else over the periods in which it ran.
+func (d demand) used() float64 {
+	if d.WallUsec > 0 {
+		return d.UsedCPUs
+	}
+	return d.UsedOfQuota * d.Limit()
+}
+
+// atOnce is how many CPUs its threads wanted at the same time, with the arithmetic. It is 0 where nothing shows that.
+func (d demand) atOnce() (int, string) {
+	const clockSkew = 0.1
+	t, wanted, how := d.Throttle, 0.0, ""
+	switch {
+	case t.ThrottledUsec == 0 || t.Throttled == 0:
+	case d.Steady() && t.HasUsage:
+		wanted = (float64(t.UsageUsec) + float64(t.ThrottledUsec)) / float64(t.Periods) / float64(d.Max.Period)
+		how = fmt.Sprintf("(%s running + %s throttled) / (%d × %s) = %s", check.Usec(float64(t.UsageUsec)), check.Usec(float64(t.ThrottledUsec)), t.Periods, check.Usec(float64(d.Max.Period)), check.Cores(wanted))
+	default:
+		wanted = (float64(d.Max.Quota) + t.MeanStallUsec) / float64(d.Max.Period)
+		how = fmt.Sprintf("in an average throttled period, (%d µs running + %s throttled) / %d µs = %s", d.Max.Quota, check.Usec(t.MeanStallUsec), d.Max.Period, check.Cores(wanted))
+	}
+	if d.runnable > wanted {
+		wanted, how = d.runnable, fmt.Sprintf("by schedstat, %.1f threads were runnable on average", d.runnable)
+	}
+	if d.threads.Parallel() == 1 && d.Limit() < 1 {
+		return 1, "it has one thread"
+	}
+	if wanted == 0 {
+		return 0, ""
+	}
+	n := max(int(math.Ceil(min(wanted, 1<<16)-clockSkew)), 1)
+	for _, most := range []int{d.threads.Parallel(), d.cpus} {
+		// Threads that together cannot reach the limit were counted at another moment.
+		if float64(most) > d.Limit() && most < n {
+			n = most
+		}
+	}
+	if float64(n) < wanted-clockSkew {
+		how += fmt.Sprintf(", but it has no more threads or CPUs than %d", n)
+	}
+	return n, how
+}
+
+// ordinaryStep is a limit, in CPUs, that is modest on any node.
+const ordinaryStep = 4
+
+// step is the limit to set, in whole CPUs. enough is false if the threads may want more still.
+func (d demand) step() (cpus int, enough bool) {
+	above := int(min(d.Limit(), 1<<16)) + 1
+	n, _ := d.atOnce()
+	switch most := max(ordinaryStep, 4*int(math.Ceil(min(d.Limit(), 1<<16)))); {
+	case n == 0:
+		cpus = max(above, int(math.Ceil(2*min(d.Limit(), 1<<16))))
+		if d.cpus >= above {
+			cpus = min(cpus, d.cpus)
+		}
+		return cpus, false
+	case d.Steady() && n > most:
+		return most, false // a backlog makes every thread runnable, whatever the load needs
+	}
+	return max(n, above), true
+}
+
+// fewerThreads finds a pool whose size is the cause, and the size that fits: the work fits the limit, but far more threads than that
+// run at once. Below one CPU a single thread exhausts the quota too, so the limit has to rise with it; that pays only for a pool that
+// is known and too large for an ordinary raise.
+func (d demand) fewerThreads() (pool threadPool, fits int, ok bool) {
+	const headroom = 0.8
+	fits = max(int(min(d.Limit(), 1<<16)), 1)
+	n, _ := d.atOnce()
+	if d.Steady() || n < max(2*fits, fits+2) || !d.HasUsage || d.used() > headroom*float64(fits) {
+		return threadPool{}, 0, false
+	}
+	pool, ok = d.threads.poolAbove(fits, n, d.cpus)
+	return pool, fits, ok && (d.Limit() >= 1 || n > ordinaryStep && pool.condition == "")
+}
+
+// Keys of the causes, for scan and JSON.
+const (
+	steadyDemand   = "SteadyDemand"
+	bursts         = "Bursts"
+	tooManyThreads = "TooManyThreads"
+)
+
+// cause is why a quota is spent, apart from the fact that it is.
+type cause struct {
+	key, text  string
+	confidence report.Confidence
+}
+
+func (d demand) cause() cause {
+	n, _ := d.atOnce()
+	threads := check.Plural(n, "thread")
+	pool, _, tooMany := d.fewerThreads()
+	if tooMany {
+		threads += " (" + pool.origin + ")"
+	} else if p, ok := d.threads.poolAbove(int(math.Ceil(min(d.Limit(), 1<<16))), 0, d.cpus); ok && n > 1 {
+		threads += " (" + p.origin + ")"
+	}
+	if n == d.cpus && n > 1 && d.threads.Parallel() != n {
+		threads = "At least " + threads
+	}
+	lasts := fmt.Sprintf("the quota in %s of a %s period", check.Usec(math.Round(float64(d.Max.Quota)/float64(max(n, 1))/100)*100), check.Usec(float64(d.Max.Period)))
+	sure := report.Proven
+	if !d.HasUsage {
+		sure = report.Likely
+	}
+	if totals := d.Window == cputime.Lifetime || d.Window == cputime.EarlierRuns; !d.Steady() && (totals || !d.HasUsage) {
+		sure = report.Possible // a phase of steady demand among quiet ones looks the same
+	}
+	switch {
+	case n == 0 && d.Steady():
+		return cause{steadyDemand, "Demand is above the limit; by how much was not measured.", sure}
+	case n == 0:
+		return cause{bursts, "Bursts spend the quota before the period ends.", sure}
+	case tooMany:
+		// The threads are counted, but which pool they belong to is inferred.
+		if sure == report.Proven {
+			sure = report.Likely
+		}
+		return cause{tooManyThreads, fmt.Sprintf("%s run at once and spend %s.", threads, lasts), sure}
+	case d.Steady() && n == 1:
+		return cause{steadyDemand, "Steady demand from one thread at a time, which can use up to 1 CPU.", sure}
+	case d.Steady():
+		return cause{steadyDemand, fmt.Sprintf("Steady demand. %s are runnable at once, and each can use 1 CPU.", threads), sure}
+	case n == 1:
+		return cause{bursts, "Bursts. One thread spends " + lasts + ".", sure}
+	}
+	return cause{bursts, fmt.Sprintf("Bursts. %s run at once and spend %s.", threads, lasts), sure}
+}

@@ -1,0 +1,133 @@
+// Package cpulimit turns a measurement of CPU throttling into a finding with its cause and its fixes, whatever the source.
+package cpulimit
+
+import (
+	"fmt"
+	"math"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/cgroup"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// Finding reports a measurement that throttles: as cpu-quota-throttled for steady demand, otherwise as cpu-quota-burst-throttled.
+func Finding(c *facts.Pod, m cputime.Measurement) report.Finding {
+	code := report.CPUQuotaBurstThrottled
+	if m.Steady() {
+		code = report.CPUQuotaThrottled
+	}
+	f := report.NewFinding(code, m.Ceiling, c.Subject(m.Container.Name), summary(c, m), m.Evidence()...)
+	Describe(c, &f, m, limitName(c, m.Container.Name))
+	f.Reason = m.Reason()
+
+	d := demandOf(c, m)
+	cause := d.cause()
+	f.Key, f.Because, f.Remedies = cause.key, append(f.Because, d.threads.Evidence...), d.remedies(c)
+	f.Figures = slices.Insert(f.Figures, min(1, len(f.Figures)), report.FigureCause.Row(cause.text))
+	f.CapCause(cause.confidence)
+	if cause.key == tooManyThreads {
+		f.ShortFix = "run fewer threads"
+	}
+	return f
+}
+
+// Describe gives any finding about throttling its headline, figures, arithmetic and harm. by names the limit.
+func Describe(c *facts.Pod, f *report.Finding, m cputime.Measurement, by string) {
+	f.Arithmetic, f.Harm = m.Arithmetic(), m.Harm()
+	switch m.Window {
+	case cputime.RecentUsage:
+		f.Headline = fmt.Sprintf("uses %s of limits.cpu: %s", check.Cores(m.UsedCPUs), m.Container.Resources.Limits.Cpu())
+		return
+	case cputime.Lifetime, cputime.EarlierRuns:
+		by = "since start by " + by
+	default:
+		by = "by " + by
+	}
+	f.Headline = fmt.Sprintf("throttled in %s of CFS periods %s", check.Percent(m.Ratio), by)
+	if m.Limited() {
+		f.Figures = []report.Figure{usageFigure(m)}
+	}
+	if len(m.Container.Levels) == 0 || !m.Sampled() {
+		return
+	}
+	if some, ok := c.GrowthOf(m.Container.Own().Group, facts.PressureSome); ok && some.Usec > 0 {
+		share := min(some.Share(), 1)
+		f.Figures = append(f.Figures, report.Figure{Name: "waiting", Share: &share, Text: fmt.Sprintf("for a CPU in %.0f%% of the last %.0fs", 100*share, max(1, float64(some.Between.Usec)/1e6))})
+	}
+}
+
+func summary(c *facts.Pod, m cputime.Measurement) string {
+	name := m.Container.Name
+	if m.Window == cputime.RecentUsage {
+		return fmt.Sprintf("Container %s uses %s, which is its limit of %s; its throttling counters were not read.", name, check.Cores(m.UsedCPUs), m.Container.Resources.Limits.Cpu())
+	}
+	who, verb, limit := "The pod", "was", "its limit"
+	if name != "" {
+		_, whose := c.LimitField(name, corev1.ResourceCPU)
+		who, limit = "Container "+name, fmt.Sprintf("%s limit", whose)
+	}
+	if m.Sampled() {
+		verb = "is"
+	}
+	if m.Limited() {
+		limit += fmt.Sprintf(" of %s (%d µs in each %d µs)", check.Cores(m.Limit()), m.Max.Quota, m.Max.Period)
+	}
+	if l := m.Level; l != nil && l.Assumed {
+		limit += ", according to the spec"
+	} else if l != nil && l.Kind == cgroup.Pod {
+		limit += ", counted at " + l.Label()
+	}
+	return fmt.Sprintf("%s %s throttled in %s by %s; %s.", who, verb, m.Counts(), limit, pattern(m))
+}
+
+// pattern says why the measurement is or is not [cputime.Measurement.Steady].
+func pattern(m cputime.Measurement) string {
+	used := check.Percent(m.UsedOfQuota) + " of the quota of those periods"
+	switch usageKnown := m.HasUsage && m.Limited(); {
+	case !usageKnown && m.Steady():
+		return "nearly every period is throttled; how much of the quota was used was not read"
+	case !usageKnown:
+		return "not every period is throttled: at times its threads spend the quota before the period ends; how much of it was used was not read"
+	case m.Intermittent():
+		return fmt.Sprintf("it ran in only %s of the time, and then used %s", check.Percent(m.ActiveShare), used)
+	case m.AtLimit():
+		return "usage reaches the limit (" + used + ")"
+	case m.Steady():
+		return "nearly every period is throttled, with " + used + " used"
+	}
+	return fmt.Sprintf("average usage is below the limit (%s): bursts spend the quota of %s before the period of %s ends",
+		used, check.Usec(float64(m.Max.Quota)), check.Usec(float64(m.Max.Period)))
+}
+
+// limitName is the field that limits a container.
+func limitName(c *facts.Pod, container string) string {
+	switch _, whose := c.LimitField(container, corev1.ResourceCPU); whose {
+	case facts.OwnLimit:
+		return "limits.cpu"
+	case facts.DefaultLimit:
+		return "a LimitRange's default limit"
+	}
+	return "the pod-level limits.cpu"
+}
+
+// usageFigure shows how much of a limit is used over wall time, or else in the periods in which the container ran.
+func usageFigure(m cputime.Measurement) report.Figure {
+	cpus := m.Limit()
+	if !m.HasUsage {
+		return report.Figure{Name: "limit", Text: fmt.Sprintf("%s: %s in each %s", check.Cores(cpus), check.Usec(float64(m.Max.Quota)), check.Usec(float64(m.Max.Period)))}
+	}
+	used, when := min(m.UsedOfQuota, 1), " while running"
+	if m.WallUsec > 0 {
+		used, when = min(m.UsedCPUs/cpus, 1), ""
+	}
+	if m.Window == cputime.HistoryPeak {
+		when = " at the peak"
+	}
+	share := math.Round(used*1e4) / 1e4 // further digits are the clock's jitter
+	return report.Figure{Name: "usage", Share: &share, Text: fmt.Sprintf("%s of a limit of %s%s", check.Cores(used*cpus), check.Cores(cpus), when)}
+}

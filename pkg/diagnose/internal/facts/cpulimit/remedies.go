@@ -1,0 +1,190 @@
+package cpulimit
+
+import (
+	"fmt"
+	"math"
+	"strconv"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+
+	"github.com/noderes/kubectl-noderes/pkg/alloc"
+	"github.com/noderes/kubectl-noderes/pkg/cgroup"
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// Remedies are the ways to end the throttling of a container or pod, the cheapest that is expected to work first.
+func Remedies(c *facts.Pod, m cputime.Measurement) []report.Remedy { return demandOf(c, m).remedies(c) }
+
+func (d demand) remedies(c *facts.Pod) []report.Remedy {
+	if !d.Limited() {
+		return nil
+	}
+	if now := specLimit(c, d.Container.Name); d.Window == cputime.HistoryPeak && now > 1.01*d.Limit() {
+		return []report.Remedy{{Summary: fmt.Sprintf("No change is needed if that is enough: limits.cpu is now %s.", check.Cores(now))}}
+	}
+	if step, _ := d.step(); specLimit(c, d.Container.Name) >= float64(step) {
+		return []report.Remedy{{Summary: fmt.Sprintf("Check why the limit of %s in the pod's spec is not in effect. A resize may be pending.", check.Cores(specLimit(c, d.Container.Name))),
+			Steps: change.Describe(change.Pod(c.Object.Namespace, c.Object.Name))}}
+	}
+	raise := d.raiseRemedy(c)
+	if d.Container.Name == "" || c.Sandboxed {
+		return []report.Remedy{raise}
+	}
+	remove, removable := d.removeRemedy(c)
+	if pool, n, ok := d.fewerThreads(); ok {
+		return []report.Remedy{d.poolRemedy(c, pool, n), raise, remove}
+	}
+	out := []report.Remedy{raise, remove}
+	// A limit for the bursts would cap nothing if it is all CPUs, and little if it is many times the usage.
+	if step, enough := d.step(); removable && !d.Steady() && enough && (step >= d.cpus && d.cpus > 0 || step > ordinaryStep && float64(step) > 4*d.Limit()) {
+		out[0], out[1] = remove, raise
+	}
+	return append(out, threadAdvice(d)...)
+}
+
+// raiseRemedy is one step to a limit that the runnable threads cannot reach.
+func (d demand) raiseRemedy(c *facts.Pod) report.Remedy {
+	step, enough := d.step()
+	n, how := d.atOnce()
+	to := check.Cores(float64(step))
+	summary := fmt.Sprintf("Raise limits.cpu to %s, enough for %s at once.", to, check.Plural(step, "thread"))
+	effect := check.Sentence(how) + "."
+	var env []corev1.EnvVar
+	switch {
+	case n == 0:
+		summary, effect = fmt.Sprintf("Raise limits.cpu to %s as a generous step, then run this again to see the usage.", to), "The quota caps usage, and neither the throttled time nor the runnable threads were read, so demand is unknown."
+	case !enough:
+		summary = fmt.Sprintf("Raise limits.cpu to %s as a generous step, then run this again.", to)
+		if pool, ok := d.threads.poolAbove(step, n, d.cpus); ok && pool.condition == "" {
+			env = pool.env(step)
+			summary = fmt.Sprintf("Raise limits.cpu to %s and set %s to match, then run this again.", to, check.Join(pool.variables))
+		}
+	case d.Steady():
+		summary += " Then run this again to see the usage."
+	}
+	if n > 0 && !d.Steady() && d.Periods < 100 {
+		effect += fmt.Sprintf(" This is based on only %s.", check.Plural(d.Periods, "period"))
+	}
+	if n > 0 && !d.Sampled() && d.Periods > 0 && d.Window != cputime.HistoryPeak {
+		effect += " This is based on averages over the cgroup's lifetime, which mix busy and idle times."
+	}
+	return setLimit(c, d.Container.Name, summary, effect, float64(step), env...)
+}
+
+// removeRemedy has a command, and is true, only where the limit is known to stay removed.
+func (d demand) removeRemedy(c *facts.Pod) (report.Remedy, bool) {
+	const effect = "Without a quota there is no throttling. Runtimes that size their threads by the limit then count the node's CPUs."
+	summary := "Remove limits.cpu. Busy CPUs are still shared by requests.cpu."
+	if !d.Steady() && d.HasUsage {
+		summary = "Remove limits.cpu: the bursts are short, and busy CPUs are still shared by requests.cpu."
+	}
+	if r, ok := c.RemoveLimit(d.Container.Name, summary, corev1.ResourceCPU); ok {
+		r.Effect = effect
+		return r, true
+	}
+	r := report.Remedy{Summary: "Or remove limits.cpu and keep the request, unless a LimitRange or ResourceQuota requires a limit.", Effect: effect}
+	if alloc.QOSClass(c.Object, c.Rules) == corev1.PodQOSGuaranteed {
+		r.Warn(report.CautionSideEffect, "The pod becomes Burstable and cannot have exclusive CPUs.")
+	}
+	return r, false
+}
+
+func (p threadPool) env(n int) []corev1.EnvVar {
+	var out []corev1.EnvVar
+	for _, name := range p.variables {
+		out = append(out, corev1.EnvVar{Name: name, Value: strconv.Itoa(n)})
+	}
+	return out
+}
+
+// poolRemedy sizes a pool to the limit, and raises a limit that is too low for one thread.
+func (d demand) poolRemedy(c *facts.Pod, pool threadPool, n int) report.Remedy {
+	if d.Limit() < 1 {
+		return setLimit(c, d.Container.Name, fmt.Sprintf("Set %s to 1 and raise limits.cpu to 1 CPU, which one thread cannot exceed.", check.Join(pool.variables)),
+			fmt.Sprintf("One thread can deliver the average usage of %s, and a burst ends sooner than it does under the present quota.", check.Cores(d.used())), 1, pool.env(1)...)
+	}
+	summary := fmt.Sprintf("Set %s to %d, so that its threads fit the limit.", check.Join(pool.variables), n)
+	if pool.condition != "" {
+		summary = fmt.Sprintf("Run at most %s at once. %s, set %s; otherwise lower its own thread count.", check.Plural(n, "thread"), pool.condition, check.Join(pool.variables))
+	}
+	r := c.Configure(summary, change.Resources{Container: d.Container.Name, Env: pool.env(n)})
+	r.Effect = fmt.Sprintf("%d × %s cannot exceed the quota of %s, and can deliver the average usage of %s. A burst takes about as long, but no longer stops every thread.",
+		n, check.Usec(float64(d.Max.Period)), check.Usec(float64(d.Max.Quota)), check.Cores(d.used()))
+	return r
+}
+
+// threadAdvice names the setting of the runtime where fewer threads are an option, but not expected to be enough.
+func threadAdvice(d demand) []report.Remedy {
+	fits, counted := cgroup.FittingThreads(d.Max.Quota, d.Max.Period), cgroup.CountedCPUs(d.Max.Quota, d.Max.Period)
+	if n := d.threads.Parallel(); n > 0 && n <= fits {
+		return nil
+	}
+	effect := "Fewer threads spend the quota more evenly; the work done per second stays the same."
+	if d.Limit() < 1 {
+		effect += fmt.Sprintf(" One thread still exhausts a limit below one CPU when it runs for more than %s of a period.", check.Usec(float64(d.Max.Quota)))
+	} else if counted != fits {
+		effect += fmt.Sprintf(" Runtimes that follow the limit round it up to %d threads, which can still reach it.", counted)
+	}
+	return []report.Remedy{{Summary: fmt.Sprintf("Or run no more than %s at once in container %s: %s.", check.Plural(fits, "thread"), d.Container.Name, d.threads.Advice(counted)), Effect: effect}}
+}
+
+// setLimit gives a container, or the pod where the limit is its, so much CPU.
+func setLimit(c *facts.Pod, container, summary, effect string, cpus float64, env ...corev1.EnvVar) report.Remedy {
+	if static, _ := c.StaticCPU(); static && cpus == math.Trunc(cpus) && alloc.QOSClass(c.Object, c.Rules) == corev1.PodQOSGuaranteed {
+		effect += " In a Guaranteed pod, a whole number gives the container exclusive CPUs, which have no quota."
+	}
+	var r report.Remedy
+	switch _, whose := c.LimitField(container, corev1.ResourceCPU); {
+	case container != "" && facts.OfContainer(whose):
+		r = c.RaiseLimit(container, summary, corev1.ResourceCPU, Quantity(cpus), env...)
+	case specLimit(c, "") > 0:
+		r = c.ChangePod(summary, nil, corev1.ResourceList{corev1.ResourceCPU: Quantity(cpus)})
+	default:
+		// The pod's limit is the sum of its containers': the one that uses most gets what is missing.
+		busiest, used := "", -1.0
+		for _, k := range cputime.Containers(c) {
+			if m := k.Own().Measure().For(c, k); m.UsedCPUs > used {
+				busiest, used = k.Name, m.UsedCPUs
+			}
+		}
+		if busiest == "" {
+			return report.Remedy{Summary: "Raise limits.cpu of the busiest container; the pod's limit is the sum of all."}
+		}
+		r = c.RaiseLimit(busiest, summary, corev1.ResourceCPU, Quantity(max(cpus, specLimit(c, busiest))))
+	}
+	r.Effect = effect
+	return r
+}
+
+// specLimit is the limit that the spec names, which may be above the one in force.
+func specLimit(c *facts.Pod, container string) float64 {
+	if _, whose := c.LimitField(container, corev1.ResourceCPU); container != "" && facts.OfContainer(whose) {
+		for _, k := range c.Containers() {
+			if k.Name == container {
+				return k.Resources.Limits.Cpu().AsApproximateFloat64()
+			}
+		}
+	}
+	if c.Object.Spec.Resources == nil {
+		return 0
+	}
+	return c.Object.Spec.Resources.Limits.Cpu().AsApproximateFloat64()
+}
+
+// Quantity rounds CPUs up to a number that people write.
+func Quantity(cpus float64) resource.Quantity {
+	milli := math.Ceil(cpus*1000 - 1e-6)
+	step := 1.0
+	switch {
+	case milli > 1000:
+		step = 100
+	case milli > 100:
+		step = 10
+	}
+	return *resource.NewMilliQuantity(int64(min(math.Ceil(milli/step)*step, 1e9)), resource.DecimalSI)
+}

@@ -1,0 +1,129 @@
+package cputime
+
+import (
+	"slices"
+	"time"
+
+	"github.com/noderes/kubectl-noderes/pkg/alloc"
+	"github.com/noderes/kubectl-noderes/pkg/cgroup"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/inuse"
+	"github.com/noderes/kubectl-noderes/pkg/kubeletstats"
+)
+
+// Measurements has one entry for each container with a CPU quota, from the best source that was read.
+var Measurements = facts.OfPod(func(c *facts.Pod) []Measurement {
+	var out []Measurement
+	for _, k := range Containers(c) {
+		if k.Own().Limited() {
+			out = append(out, fromCgroups(c, k))
+		}
+	}
+	if len(Containers(c)) > 0 {
+		return out
+	}
+	for _, k := range c.Containers() {
+		for _, source := range []func(*facts.Pod, facts.Container) (Measurement, bool){fromTotals, fromEarlierRuns, fromUsage} {
+			if m, ok := source(c, k); ok {
+				if m.Limited() {
+					out = append(out, m.For(c, Container{Container: k}))
+				}
+				break
+			}
+		}
+	}
+	return out
+})
+
+// Meters are the levels that count a container's own limit. In a pod of one container the pod's cgroup repeats it, with unaligned periods.
+func Meters(c *facts.Pod, k Container) []*Level {
+	if OneConstraint(c, k.Own(), k.Levels[1]) && !c.OwnsCPUs(c.UID, k.Name) {
+		return k.Levels[:2]
+	}
+	return k.Levels[:1]
+}
+
+// fromCgroups takes the meter that shows the most throttling.
+func fromCgroups(c *facts.Pod, k Container) Measurement {
+	worst := k.Own().Measure()
+	for _, l := range Meters(c, k) {
+		if m := l.Measure(); m.Throttles() && m.Ratio > worst.Ratio {
+			worst = m
+		}
+	}
+	return worst.For(c, k)
+}
+
+func fromTotals(c *facts.Pod, k facts.Container) (Measurement, bool) {
+	all := Totals(c)
+	i := slices.IndexFunc(all, func(t Total) bool { return t.Container.Name == k.Name })
+	if i < 0 {
+		return Measurement{}, false
+	}
+	m := all[i].Measurement
+	if m.Limited() && m.Conclusive() && !c.OwnsCPUs(c.UID, k.Name) {
+		c.Gaps.AddText("nodes/"+c.Node.Name+"/samples", "the counters were read only once", "whether containers are throttled now", all[i].secondReading)
+	}
+	const idle = 0.1 // of the limit
+	used, _, known := inuse.CPUOf(c, k)
+	m.Stopped = known && used < idle*m.Limit()
+	return m, m.HasBandwidth || m.Max.Max
+}
+
+// fromEarlierRuns reads the pod's cgroup, which outlives the cgroup of its only container and has the same quota.
+func fromEarlierRuns(c *facts.Pod, k facts.Container) (Measurement, bool) {
+	if c.GroupsErr != nil || c.Ended() || len(c.Containers()) != 1 || k.Running() || k.End() == nil {
+		return Measurement{}, false
+	}
+	m := Shared(c)[0].Totals()
+	m.Window, m.Stopped = EarlierRuns, false
+	return m, m.Periods >= cgroup.SurePeriods
+}
+
+// fromUsage compares the kubelet's or the Metrics API's recent average with limits.cpu.
+func fromUsage(c *facts.Pod, k facts.Container) (Measurement, bool) {
+	if c.ConfigErr == nil && !c.Config.CPUCFSQuota {
+		return Measurement{}, false
+	}
+	used, e, known := inuse.CPUOf(c, k)
+	limit := k.Resources.Limits.Cpu()
+	whole, _ := alloc.GuaranteedCPUs(c.Object, k.Name, c.Rules)
+	if static, _ := c.StaticCPU(); !known || limit.Sign() <= 0 || static && whole > 0 {
+		return Measurement{}, false
+	}
+	m := FromCounters(RecentUsage, cgroup.CPUCounters{HasUsage: true}, 0, QuotaFor(c, limit.AsApproximateFloat64()),
+		e, c.PodField(k.Field("spec")+".resources.limits.cpu", limit.String(), ""))
+	m.UsedCPUs, m.UsedOfQuota = used, used/limit.AsApproximateFloat64()
+	return m, true
+}
+
+// FromKubelet measures the time between two readings of the kubelet's counters, or else takes the totals of the last.
+func FromKubelet(p kubeletstats.Pair) Measurement {
+	var limit cgroup.CPUMax
+	if quota, period, ok := p.Last.CPUMax(); ok {
+		limit = cgroup.CPUMax{Quota: quota, Period: period}
+	}
+	last := p.Last
+	if seconds, two := p.Seconds(); two {
+		b := p.Before
+		grown := Counters(last.Periods-b.Periods, last.Throttled-b.Throttled, last.ThrottledSeconds-b.ThrottledSeconds, last.CPU-b.CPU)
+		if m := FromCounters(Sample, grown, time.Duration(seconds*float64(time.Second)), limit); m.HasBandwidth {
+			return m
+		}
+	}
+	return FromCounters(Lifetime, Counters(last.Periods, last.Throttled, last.ThrottledSeconds, last.CPU), 0, limit)
+}
+
+// UsableCPUs counts the CPUs that a container, or for "" the pod, may run on. It is 0 if unknown.
+func UsableCPUs(c *facts.Pod, container string) int {
+	most := 0
+	for _, k := range Containers(c) {
+		if set, err := k.Own().Group.CPUSetCPUsEffective(); err == nil && (container == "" || k.Name == container) {
+			most = max(most, set.Size())
+		}
+	}
+	if most == 0 && c.Node.Object != nil {
+		return int(min(max(c.Node.Object.Status.Capacity.Cpu().Value(), 0), 1<<16))
+	}
+	return most
+}

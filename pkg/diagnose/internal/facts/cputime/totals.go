@@ -1,0 +1,157 @@
+package cputime
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/noderes/kubectl-noderes/pkg/cgroup"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/kubeletstats"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+)
+
+// Total is one reading of a running container's counters, from the kubelet or from cgroup v1 files.
+// Max.Max is set only if a file shows that there is no quota.
+type Total struct {
+	Measurement
+	// Pod is the pod's cgroup, nil if it was not read.
+	Pod *Measurement
+	// secondReading is what would turn the totals into a rate.
+	secondReading string
+}
+
+// Totals stand in for cgroup v2 files that were not read.
+var Totals = facts.OfPod(func(c *facts.Pod) []Total {
+	if c.GroupsErr == nil || c.Ended() || c.UID == "" {
+		return nil
+	}
+	if out := V1Totals(c); len(out) > 0 {
+		return out
+	}
+	return kubeletTotals(c)
+})
+
+func kubeletTotals(c *facts.Pod) []Total {
+	groups, err := c.OwnCadvisor()
+	if err != nil {
+		// If nobody asked the kubelet, the gap of the cgroups is enough.
+		if reason := snapshot.Reason(err); reason != snapshot.ReasonNotCollected && reason != snapshot.ReasonRefused {
+			c.Gaps.AddError("nodes/"+c.Node.Name+"/"+facts.CadvisorFile, err, "whether containers were throttled since they started", facts.KubeletFix(err, "/metrics/cadvisor"))
+		}
+		return nil
+	}
+	var pod *Measurement
+	byID := map[string]kubeletstats.Counters{}
+	for _, path := range slices.Sorted(maps.Keys(groups)) {
+		switch at := cgroup.ParsePath(path); {
+		case at.PodUID != c.UID || at.Nested != "":
+		case at.Level == cgroup.Pod:
+			m := FromKubelet(kubeletstats.Pair{Last: groups[path]})
+			pod = &m
+		case at.Level == cgroup.Container:
+			byID[at.ContainerID] = groups[path]
+		}
+	}
+	var out []Total
+	for _, k := range c.Containers() {
+		if !k.Running() {
+			continue
+		}
+		if g, ok := byID[cgroup.ContainerID(k.Status.ContainerID)]; ok {
+			limit := FromKubelet(kubeletstats.Pair{Last: g}).Max
+			own := totalOf(c, k, Counters(g.Periods, g.Throttled, g.ThrottledSeconds, g.CPU), limit, kubeletEvidence(g, limit.Period > 0))
+			out = append(out, Total{own, pod, "the debug pod, which takes two samples"})
+		}
+	}
+	return out
+}
+
+// totalOf takes the quota from limits.cpu if the source lacks it.
+func totalOf(c *facts.Pod, k facts.Container, counters cgroup.CPUCounters, limit cgroup.CPUMax, evidence []report.Evidence) Measurement {
+	if spec := k.Resources.Limits.Cpu(); limit.Period == 0 && !spec.IsZero() {
+		limit = QuotaFor(c, spec.AsApproximateFloat64())
+		evidence = append(evidence, c.PodField(k.Field("spec")+".resources.limits.cpu", spec.String(), "the quota, which the counters lack"))
+	}
+	m := FromCounters(Lifetime, counters, 0, limit, evidence...)
+	m.Container.Container = k
+	return m
+}
+
+func kubeletEvidence(g kubeletstats.Counters, withQuota bool) []report.Evidence {
+	all := [][2]string{
+		{kubeletstats.Quota, "quota in µs, of each period"},
+		{kubeletstats.Period, "period in µs"},
+		{kubeletstats.ThrottledPeriods, "throttled periods since the container started"},
+		{kubeletstats.Periods, "periods with runnable threads since then"},
+		{kubeletstats.ThrottledSeconds, "seconds throttled, summed over CPUs; not the wait of one thread"},
+		{kubeletstats.UsageSeconds, "seconds of CPU used"},
+	}
+	if !withQuota {
+		all = all[2:]
+	}
+	var out []report.Evidence
+	for _, series := range all {
+		if text := g.Text(series[0]); text != "" {
+			out = append(out, report.Evidence{Source: facts.CadvisorSource, Field: series[0], Value: text, Means: series[1]})
+		}
+	}
+	return out
+}
+
+// V1Totals reads the containers' cgroups on a node with cgroup v1.
+var V1Totals = facts.OfPod(func(c *facts.Pod) []Total {
+	if c.Mode != cgroup.V1 && c.Mode != cgroup.Hybrid {
+		return nil
+	}
+	tree, ok := cgroup.FindV1(c.FS, "cpu")
+	if !ok {
+		return nil
+	}
+	parent, groups, ok := tree.Pod(c.Object)
+	if !ok {
+		return nil
+	}
+	var pod *Measurement
+	if counters, limit, evidence := readV1(c, parent); len(evidence) > 0 {
+		m := FromCounters(Lifetime, counters, 0, limit)
+		pod = &m
+	}
+	var out []Total
+	for _, k := range c.Containers() {
+		g, exists := groups[k.Name]
+		if !exists || !k.Running() {
+			continue
+		}
+		if counters, limit, evidence := readV1(c, g); len(evidence) > 0 {
+			out = append(out, Total{totalOf(c, k, counters, limit, evidence), pod, "a second reading of cpu.stat, a few seconds later"})
+		}
+	}
+	return out
+})
+
+// readV1 returns no evidence if neither the quota nor the counters were read.
+func readV1(c *facts.Pod, g cgroup.V1Group) (counters cgroup.CPUCounters, limit cgroup.CPUMax, evidence []report.Evidence) {
+	quote := func(file, field string, value any, means string) {
+		evidence = append(evidence, c.FileEvidence(g.File(file), field, fmt.Sprint(value), means))
+	}
+	if quota, period, err := g.CPUQuota(); err == nil {
+		if limit = (cgroup.CPUMax{Quota: quota, Max: quota == 0, Period: period}); limit.Max {
+			quote("cpu.cfs_quota_us", "", -1, "no quota")
+		} else {
+			quote("cpu.cfs_quota_us", "", quota, "quota in µs, of each period")
+		}
+	}
+	counters, err := g.CPUStat()
+	if err != nil {
+		return cgroup.CPUCounters{}, limit, evidence
+	}
+	quote("cpu.stat", "nr_throttled", counters.Throttled, "throttled periods since the container started")
+	quote("cpu.stat", "nr_periods", counters.Periods, "periods with runnable threads since then")
+	quote("cpu.stat", "throttled_time", counters.ThrottledUsec*1000, "ns throttled, summed over CPUs; not the wait of one thread")
+	if counters.HasUsage {
+		quote("cpuacct.usage", "", counters.UsageUsec*1000, "ns of CPU used")
+	}
+	return counters, limit, evidence
+}
