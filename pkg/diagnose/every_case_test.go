@@ -10,6 +10,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
+	"github.com/noderes/kubectl-noderes/pkg/internal/debugpod"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -136,6 +137,9 @@ func TestScanListsWhatExplainWarnsAbout(t *testing.T) {
 			lead := r.Findings[r.LeadIndex()]
 			if r.Kind != report.PodReport || lead.Severity == report.Info || lead.Plays() == report.RoleUnknown {
 				continue
+			}
+			if strings.HasPrefix(r.Metadata.Name, debugpod.NamePrefix) {
+				continue // the scan leaves out the plugin's own pods
 			}
 			// The pods on a node that is not ready share its row.
 			if !has(all.Findings, lead.Code, report.NodeNotReady) {

@@ -1,4 +1,5 @@
-// Package inuse says how much a container or a node uses, by whichever source was read: files of cgroup v2 or v1, or the kubelet.
+// Package inuse says how much a container or a node uses, by whichever source was read: cgroup files, the kubelet, the Metrics
+// API or history.
 package inuse
 
 import (
@@ -10,44 +11,42 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memcg"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/nodepressure"
 	"github.com/noderes/kubectl-noderes/pkg/kubeletstats"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Memory is that of a container. Amounts are bytes, and 0 where the source does not tell them.
-type Memory struct {
-	Total, Anon, Shared, Cache, Slab uint64
-	// WorkingSet says that Total leaves out the page cache that is not in use.
-	WorkingSet bool
-	Because    []report.Evidence
-}
-
-// MemoryOf takes the first source that tells of a container that runs.
+// MemoryOf takes the current reading of a running container from the source that shows most.
 func MemoryOf(c *facts.Pod, k facts.Container) (Memory, bool) {
 	if !k.Running() || c.Node.Name == "" {
 		return Memory{}, false
 	}
 	var best Memory
 	for _, read := range []func(*facts.Pod, facts.Container) Memory{byV2, byV1, byCadvisor, bySummary, byMetricsAPI} {
-		m := read(c, k)
-		m.Total = max(m.Total, m.Anon+m.Cache+m.Slab)
-		m.Cache -= min(m.Cache, m.Shared)
-		if m.Anon > 0 {
-			return m, true
-		}
-		if best.Total == 0 || m.WorkingSet {
+		if m := read(c, k); m.Basis > best.Basis {
 			best = m
 		}
+		if best.Basis >= Anonymous {
+			break
+		}
 	}
+	if best.limitBecause == nil {
+		best.limitFromSpec(c, k)
+	}
+	best.Total = max(best.Total, best.Anon+best.Cache+best.Slab)
+	best.Cache -= min(best.Cache, best.Shared)
 	return best, best.Total > 0
 }
 
-// take notes an amount with its source, unless no machine has so much.
-func (m *Memory) take(to *uint64, amount uint64, e report.Evidence) {
-	if amount > 0 && amount < 1<<60 {
-		*to, e.Value = amount, fmt.Sprint(amount)
-		m.Because = append(m.Because, e)
+// limitFromSpec stands in for memory.max. A resize may not have reached the cgroup, so it proves nothing.
+func (m *Memory) limitFromSpec(c *facts.Pod, k facts.Container) {
+	if own := memcg.OwnLimits(k); len(own) > 0 {
+		m.Limit = own[0]
+		m.limitBecause = []report.Evidence{c.PodField(k.Field("spec")+".resources.limits.memory", k.Resources.Limits.Memory().String(), "")}
+	}
+	if m.Most == report.Proven {
+		m.Most = report.Likely
 	}
 }
 
@@ -57,6 +56,8 @@ const (
 	shared = "tmpfs and shared memory"
 	cache  = "page cache"
 	slab   = "kernel caches"
+
+	workingSet = "the working set, which includes active page cache"
 )
 
 // takeStat notes the keys of memory.stat, of which cgroup v1 names two otherwise and prefixes the sums of its hierarchy.
@@ -86,16 +87,44 @@ func (m *Memory) takeStat(c *facts.Pod, file string, stat cgroup.MemoryStat) {
 	}
 }
 
-func byV2(c *facts.Pod, k facts.Container) (m Memory) {
+func byV2(c *facts.Pod, k facts.Container) Memory {
 	g, ok := c.ContainerGroup(k.Name)
 	if !ok {
-		return m
+		return Memory{}
 	}
-	if total, err := g.MemoryCurrent(); err == nil {
-		m.take(&m.Total, total, c.FileEvidence(g.File("memory.current"), "", "", all))
+	return OfGroup(c, memcg.ReadGroup(c, g, "container "+k.Name, k.Name, memcg.Events{}))
+}
+
+// OfGroup measures a container's or the pod's cgroup. Only this source shows all unreclaimable memory, and swap.
+func OfGroup(c *facts.Pod, g memcg.Group) (m Memory) {
+	if g.CurrentErr == nil {
+		m.take(&m.Total, g.Current, c.FileEvidence(g.Group.File("memory.current"), "", "", all))
 	}
-	if stat, err := g.MemoryStat(); err == nil {
-		m.takeStat(c, g.File("memory.stat"), stat)
+	if g.LimitErr == nil {
+		m.limitBecause = []report.Evidence{c.FileEvidence(g.Group.File("memory.max"), "", g.Limit.String(), g.Who)}
+	}
+	if g.Limited() {
+		m.Limit = g.Limit.Bytes
+	}
+	held, ok := g.Stat.Held()
+	if g.StatErr == nil {
+		m.takeStat(c, g.Group.File("memory.stat"), g.Stat)
+	}
+	if g.StatErr != nil || !ok {
+		return m.estimated(Usage)
+	}
+	m.Held, m.Basis, m.Most, m.arithmetic = held.Bytes, Unreclaimable, report.Proven, held.Arithmetic
+	if held.Floor {
+		m.Basis = PartlyUnreclaimable
+	}
+	m.heldBecause = g.StatEvidence(c, "anon", memcg.AnonMeans, "shmem", shared, "kernel", "kernel memory",
+		"slab_reclaimable", "the reclaimable part of kernel memory", "sock", "socket buffers")
+	switch room, known := memcg.SwapRoom(c, g); {
+	case !known:
+		m.Most = report.Likely
+	case room > 0:
+		m.Swappable = min(room, m.Anon+m.Shared, m.Held)
+		m.arithmetic += fmt.Sprintf("; minus %d that fit in swap = %d", m.Swappable, m.Held-m.Swappable)
 	}
 	return m
 }
@@ -143,7 +172,7 @@ func byV1(c *facts.Pod, k facts.Container) (m Memory) {
 	if stat, err := g.MemoryStat(); err == nil {
 		m.takeStat(c, g.File("memory.stat"), stat)
 	}
-	return m
+	return m.estimated(Usage)
 }
 
 // Counters are those that the kubelet tells of a container by its ID, or for "" of the pod's own cgroup.
@@ -170,7 +199,7 @@ func byCadvisor(c *facts.Pod, k facts.Container) (m Memory) {
 		m.take(&m.Anon, held, report.Evidence{Source: facts.CadvisorSource, Field: "container_memory_rss", Means: anon + " of container " + k.Name})
 		m.take(&m.Total, total, report.Evidence{Source: facts.CadvisorSource, Field: "container_memory_usage_bytes", Means: all})
 	}
-	return m
+	return m.estimated(Usage)
 }
 
 func bySummary(c *facts.Pod, k facts.Container) (m Memory) {
@@ -187,9 +216,8 @@ func bySummary(c *facts.Pod, k facts.Container) (m Memory) {
 		}
 		take(&m.Anon, of.Memory.RSS, "rssBytes", anon)
 		take(&m.Total, of.Memory.WorkingSet, "workingSetBytes", "includes active page cache")
-		m.WorkingSet = m.Total > 0
 	}
-	return m
+	return m.estimated(WorkingSet)
 }
 
 // Text is the whole, with its limit if that is not 0, and the parts that matter.

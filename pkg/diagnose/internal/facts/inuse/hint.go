@@ -54,10 +54,10 @@ func atMemoryLimit(c *facts.Pod, k facts.Container) (Hint, bool) {
 	const near = 0.85
 	m, _ := MemoryOf(c, k)
 	limit := k.Resources.Limits.Memory()
-	share := float64(m.Total) / limit.AsApproximateFloat64()
+	share := m.Share()
 	return Hint{"UsageNearMemoryLimit", "near its limit", fmt.Sprintf("uses %s of limits.memory: %s, including page cache", check.Percent(share), limit), report.Likely,
 		readInside(c, k, "memory", "Check memory.stat. Page cache is reclaimable; if anon or rss is near the limit, raise limits.memory."),
-	}, limit.Sign() > 0 && m.Anon == 0 && m.Cache == 0 && share >= near
+	}, limit.Sign() > 0 && m.Basis <= WorkingSet && m.Cache == 0 && share >= near
 }
 
 // unbounded is a container that holds much memory, twice its request, and has no limit.

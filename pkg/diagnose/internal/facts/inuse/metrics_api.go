@@ -29,11 +29,10 @@ func fromMetricsAPI(c *facts.Pod, k facts.Container, name corev1.ResourceName, m
 }
 
 func byMetricsAPI(c *facts.Pod, k facts.Container) (m Memory) {
-	if amount, e, ok := fromMetricsAPI(c, k, corev1.ResourceMemory, "the working set, which includes active page cache"); ok {
+	if amount, e, ok := fromMetricsAPI(c, k, corev1.ResourceMemory, workingSet); ok {
 		m.take(&m.Total, uint64(amount.Value()), e)
-		m.WorkingSet = m.Total > 0
 	}
-	return m
+	return m.estimated(WorkingSet)
 }
 
 func cpuByMetricsAPI(c *facts.Pod, k facts.Container) (float64, report.Evidence, bool) {

@@ -2,8 +2,12 @@
 package memcg
 
 import (
+	"fmt"
+	"slices"
+
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
 // Shares from which memory is worth a finding; conventions of this project.
@@ -59,4 +63,21 @@ func (m Group) Count(key string) (value uint64, local, ok bool) {
 	}
 	value, ok = m.Events.InTree(key)
 	return value, false, ok
+}
+
+// AnonMeans explains the key anon of memory.stat.
+const AnonMeans = "heap and stacks; reported as container_memory_rss"
+
+// StatEvidence quotes the keys that memory.stat has, each followed by its meaning.
+func (m Group) StatEvidence(c *facts.Pod, keyAndMeaning ...string) []report.Evidence {
+	if m.StatErr != nil {
+		return nil
+	}
+	var out []report.Evidence
+	for pair := range slices.Chunk(keyAndMeaning, 2) {
+		if v, ok := m.Stat.Get(pair[0]); ok {
+			out = append(out, c.FileEvidence(m.Group.File("memory.stat"), pair[0], fmt.Sprint(v), pair[1]))
+		}
+	}
+	return out
 }

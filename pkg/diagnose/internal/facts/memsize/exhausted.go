@@ -20,6 +20,8 @@ type Advice struct {
 	Cause, Arithmetic string
 	Because           []report.Evidence
 	Remedy            report.Remedy
+	// Assumed is set if the size in Cause is a default or an estimate.
+	Assumed bool
 }
 
 // Exhausted sizes what a log message says is full. It is false if the message is of another kind, or gives nothing to compute with.
@@ -108,9 +110,9 @@ func heapFull(p *profile.Profile, log profile.Log, limit uint64) (Advice, bool) 
 		return Advice{}, false
 	}
 	if now.unread {
-		return Advice{Cause: "The heap's ceiling is unknown: variables from a ConfigMap or Secret may set it", Because: now.because, Remedy: FindHeap(p)}, true
+		return Advice{Cause: "The heap's ceiling is unknown: variables from a ConfigMap or Secret may set it", Because: now.because, Remedy: FindHeap(p), Assumed: true}, true
 	}
-	a := Advice{Cause: "The heap is capped at " + now.text, Because: now.because}
+	a := Advice{Cause: "The heap is capped at " + now.text, Because: now.because, Assumed: now.Flag == nil || now.overridden}
 	heap, raised := HeapFor(runtime, limit), uint64(0)
 	goal := fmt.Sprintf("Raise the heap to %s, which fits in the current limit.", Text(heap))
 	if limit > 0 {

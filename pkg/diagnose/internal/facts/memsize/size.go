@@ -4,6 +4,7 @@ package memsize
 
 import (
 	"math"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
@@ -69,6 +70,15 @@ func Text(bytes uint64) string {
 		return Quantity((bytes + Mi/2) &^ (Mi - 1)).String()
 	}
 	return check.Bytes(bytes)
+}
+
+// PartOf is "127.05 of 128Mi", or with both units where they differ.
+func PartOf(part, whole uint64) string {
+	a, b := check.Bytes(part), check.Bytes(whole)
+	if unit := strings.TrimLeft(b, "0123456789."); strings.TrimLeft(a, "0123456789.") == unit {
+		a = strings.TrimSuffix(a, unit)
+	}
+	return a + " of " + b
 }
 
 // HeapFor is the largest heap that leaves a runtime enough memory outside it, 0 if the limit is too small for any. The JVM and

@@ -15,6 +15,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/exits"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memcg"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memsize"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/procs"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -315,7 +316,7 @@ func victimByLine(c *facts.Pod, k facts.Container) (report.Finding, bool) {
 		return report.Finding{}, false
 	}
 	where, remedies := "at a memory limit", []report.Remedy(nil)
-	if more, ok := largerLimit(c, k, false, 0, neverSeen); ok {
+	if more, ok := memsize.Raise(c, k, false, memsize.Need{}); ok {
 		remedies = []report.Remedy{more}
 	}
 	if kill.Global {

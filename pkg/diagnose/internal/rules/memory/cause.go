@@ -1,6 +1,7 @@
 package memory
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -42,10 +43,18 @@ type cause struct {
 	reason report.Reason
 	// text is the answer's Cause line.
 	text, shortFix, arithmetic string
-	// inferred: the evidence fits the cause, but does not exclude others.
-	inferred bool
+	// most is the highest confidence in the cause, whatever that in the kill. It is "" for a cause that was measured.
+	most     report.Confidence
 	because  []report.Evidence
 	remedies []report.Remedy
+}
+
+// provenIf is the confidence in a cause that the evidence fits, and for which it may exclude the others.
+func provenIf(exclusive bool) report.Confidence {
+	if exclusive {
+		return report.Proven
+	}
+	return report.Likely
 }
 
 // Causes in order of rank: the first that applies is the answer. What was measured comes before what is inferred, and a setting
@@ -80,8 +89,8 @@ func (why cause) describe(f *report.Finding) {
 	if why.reason != "" {
 		f.Reason, f.ShortFix = why.reason, why.shortFix
 	}
-	if why.inferred {
-		f.Cap(report.Likely)
+	if why.reason != "" || why.text != "" {
+		f.CapCause(cmp.Or(why.most, report.Proven))
 	}
 	if why.text != "" {
 		at := 0
@@ -151,9 +160,9 @@ func (u full) name() string {
 	return "The program"
 }
 
-// raise is the fix that sets a higher limit, or for 0 one generous step.
-func (u full) raise(limit uint64, why string) []report.Remedy {
-	if r, ok := largerLimit(u.Pod, u.Container, u.podLevel, limit, why); ok {
+// raise is the fix that sets a higher limit.
+func (u full) raise(need memsize.Need) []report.Remedy {
+	if r, ok := memsize.Raise(u.Pod, u.Container, u.podLevel, need); ok {
 		return []report.Remedy{r}
 	}
 	return []report.Remedy{{Summary: "Raise limits.memory or reduce memory usage."}}
@@ -174,7 +183,7 @@ func kernelMemory(u full) (cause, bool) {
 	}
 	switch f := u.fill; {
 	case f.kernel > f.total/2 && strings.HasPrefix(u.Pod.Versions().Kernel, "3.10."):
-		return cause{reason: reasonKernelMemory, shortFix: "upgrade the node's kernel", remedies: []report.Remedy{{
+		return cause{reason: reasonKernelMemory, shortFix: "upgrade the node's kernel", most: report.Likely, remedies: []report.Remedy{{
 			Summary: "Upgrade the node's kernel, or boot it with cgroup.memory=nokmem. Linux 3.10 leaks kernel memory charged to containers and would also fill a higher limit.",
 			Effect:  "Until then, recreating the pod resets the leaked memory charge.",
 		}}}, true
@@ -190,28 +199,30 @@ func kernelMemory(u full) (cause, bool) {
 // unknownDemand is what remains: the program needs more than the limit, and nothing shows how much.
 func unknownDemand(u full) cause {
 	if !u.killed {
-		return cause{remedies: u.raise(max(u.limit/2*3, u.limit+facts.WholeSteps), "that leaves headroom above the current usage.")}
+		return cause{remedies: u.raise(memsize.Headroom(u.limit))}
 	}
 	var why cause
-	limit, advice := uint64(0), neverSeen
+	var need memsize.Need
 	if filler, ok := language.FillerOf(u.Container); ok {
-		advice = filler.Advice
+		need.Why = filler.Advice
 	}
 	if held := u.limit + u.swapped; memsize.WithHeadroom(held) > memsize.StepOn(u.Pod, u.limit) {
-		limit, advice = memsize.WithHeadroom(held), fmt.Sprintf("including swap, the container already used %s.", check.Bytes(held))
+		need = memsize.Need{Limit: memsize.WithHeadroom(held), Why: fmt.Sprintf("including swap, the container already used %s.", check.Bytes(held))}
 	}
-	why.remedies = u.raise(limit, advice)
+	why.remedies = u.raise(need)
 	switch {
 	case u.podLevel:
 	case u.fill.shmem > u.fill.total/2:
 		why.text = "Shared memory or files in /dev/shm filled the limit"
 	case u.atStartup():
-		why.text = fmt.Sprintf("%s needs more than %s at startup", u.name(), memsize.Text(u.limit))
+		// A short run or a pod that was never ready also fits a leak, or load that arrives at once.
+		why.text, why.most = fmt.Sprintf("%s most likely needs more than %s at startup", u.name(), memsize.Text(u.limit)), report.Likely
 	case u.life > 0 && u.sampled && !u.trend.Growing() && u.trend.Now < u.limit/4*3 && u.life < time.Hour:
 		why.text, why.because = fmt.Sprintf("Most likely a spike: usage is flat at %s now", memsize.Text(u.trend.Now)), u.trend.Because
+		why.most = report.Likely
 	case u.life > 0 && !u.finishes():
 		if u.life >= 24*time.Hour {
-			why.text = "An occasional spike or a slow leak"
+			why.text, why.most = "An occasional spike or a slow leak", report.Possible
 		}
 		why.remedies = warned(why.remedies, "If usage keeps growing afterwards, it is a leak, which no limit fixes.")
 	}

@@ -59,11 +59,11 @@ func volumeFix(c *facts.Pod, k facts.Container, v corev1.Volume, limit uint64) (
 		size = uint64(max(v.EmptyDir.SizeLimit.Value(), 0))
 	}
 	if size > 0 && size < limit || atDevShm(c, v) {
-		want, why := uint64(0), neverSeen
+		var need memsize.Need
 		if size > 0 {
-			want, why = limit+size, fmt.Sprintf("that adds the volume's sizeLimit of %s.", v.EmptyDir.SizeLimit)
+			need = memsize.Need{Limit: limit + size, Why: fmt.Sprintf("that adds the volume's sizeLimit of %s.", v.EmptyDir.SizeLimit)}
 		}
-		if r, ok := largerLimit(c, k, k.Name == "", want, why); ok {
+		if r, ok := memsize.Raise(c, k, k.Name == "", need); ok {
 			return r, "raise the memory limit"
 		}
 		return report.Remedy{Summary: "Raise limits.memory by the size of the volume."}, "raise the memory limit"
@@ -80,7 +80,7 @@ func sharedBuffers(u full) (cause, bool) {
 	if u.Runtime.Name != program.PostgreSQL || fits == 0 || seen && flag.Bytes <= u.limit/2 || !filled && (!seen || u.fill.total > 0) {
 		return cause{}, false
 	}
-	why := cause{reason: reasonSharedBuffers, shortFix: "lower shared_buffers", inferred: !seen || !filled, because: u.Because,
+	why := cause{reason: reasonSharedBuffers, shortFix: "lower shared_buffers", most: provenIf(seen && filled), because: u.Because,
 		text: "Most likely PostgreSQL's shared_buffers is too large for the limit", arithmetic: fmt.Sprintf("25%% of %s = %s", memsize.Text(u.limit), memsize.Text(fits))}
 	s, _ := u.Runtime.Setting(program.SharedBuffers)
 	why.remedies = []report.Remedy{memsize.Set(u.Profile, s, memsize.Value(s, fits)).Remedy("Give the buffer pool a quarter of the limit.", 0)}
@@ -117,7 +117,7 @@ func unboundedCache(u full) (cause, bool) {
 	if u.Runtime.Name != program.Redis || seen && flag.Bytes > 0 || fits == 0 || loading || !u.killed && !u.trend.Growing() && u.trend.Now <= u.limit/100*97 {
 		return cause{}, false
 	}
-	why := cause{reason: reasonUnboundedCache, shortFix: "set maxmemory", inferred: true, because: u.Because,
+	why := cause{reason: reasonUnboundedCache, shortFix: "set maxmemory", most: report.Likely, because: u.Because,
 		text:       "Most likely Redis has no maxmemory below the limit, so its data fills any limit",
 		arithmetic: fmt.Sprintf("50%% of %s = %s; the rest is for %s", memsize.Text(u.limit), memsize.Text(fits), u.Runtime.OffHeap)}
 	if u.growsAsBefore() {

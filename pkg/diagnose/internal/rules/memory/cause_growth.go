@@ -7,6 +7,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/inuse"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memcg"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memsize"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/profile"
@@ -47,7 +48,7 @@ func unboundedGrowth(u full) (cause, bool) {
 	if !u.killed {
 		text = fmt.Sprintf("Most likely a leak: usage has grown %s since the start %s ago", rate(t), check.Lasted(t.Age))
 	}
-	return cause{reason: reasonUnboundedGrowth, shortFix: "find the memory leak", inferred: true, because: t.Because,
+	return cause{reason: reasonUnboundedGrowth, shortFix: "find the memory leak", most: report.Likely, because: t.Because,
 		text: text,
 		arithmetic: fmt.Sprintf("(%d − %d) / %.1f s = %.0f bytes/s; (%d − %d) / %.0f = %.0f s",
 			t.Now, t.Before, t.Over.Seconds(), t.PerSecond(), u.limit, t.Now, t.PerSecond(), t.Left(u.limit).Seconds()),
@@ -94,13 +95,13 @@ func growing(c *facts.Pod, m memcg.Group) (report.Finding, bool) {
 		c.FileEvidence(m.Group.File("memory.max"), "", m.Limit.String(), m.Who))
 	f.Headline = fmt.Sprintf("memory grows steadily; at this rate, an OOM kill in %s", check.Lasted(left))
 	share := min(float64(t.Now)/float64(u.limit), 1)
-	f.Figures = []report.Figure{{Name: "memory", Share: &share, Text: ofSize(t.Now, u.limit) + " is unreclaimable"}}
+	f.Figures = []report.Figure{{Name: "memory", Share: &share, Text: memsize.PartOf(t.Now, u.limit) + " is unreclaimable"}}
 	why, early := u.cause(), t.Age < warmUp && left/2 > t.Age // a short run says little about a much longer time
 	if early && why.reason == reasonUnboundedGrowth {
 		why.text = fmt.Sprintf("Usage has grown %s since the start %s ago: too early to tell a leak from warm-up", rate(t), check.Lasted(t.Age))
 		why.remedies = []report.Remedy{{Summary: "Run this again later, to see whether the usage levels off."}}
 	}
-	why.because, why.inferred = append(why.because, t.Because...), true
+	why.because, f.Harm = append(why.because, t.Because...), share
 	why.describe(&f)
 	if ceiling || early || left > soon { // it may level off
 		f.Severity = report.Info
@@ -123,5 +124,5 @@ func flat(c *facts.Pod, name string, limit uint64) bool {
 	}
 	peak, measured := memcg.PeakOf(c, g)
 	ceiling, _ := bounded(p, limit)
-	return measured && peak.Bytes <= min(t.Now+limit/50, limit/100*97) && (t.Left(limit) >= lasts || ceiling && t.Grew() <= limit/500)
+	return measured && inuse.NeverHigher(peak.Bytes, t.Now, limit) && (t.Left(limit) >= lasts || ceiling && t.Grew() <= limit/500)
 }

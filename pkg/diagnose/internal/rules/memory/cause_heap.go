@@ -31,7 +31,7 @@ func heapTooLarge(u full) (cause, bool) {
 	why := cause{reason: reasonHeapExceedsLimit, shortFix: "fit the heap to the limit", because: u.Because}
 	risk := "If the app needs a larger heap, set limits.memory to " + u.step() + " instead."
 	if unseen {
-		heap, why.inferred = profile.Heap{}, true
+		heap, why.most = profile.Heap{}, report.Likely
 		why.text = "Most likely -Xmx or MaxRAMPercentage lets the JVM outgrow the limit; its command line was not read"
 	} else {
 		why.because = append(slices.Clip(why.because), heap.Flag.Evidence)
@@ -39,7 +39,7 @@ func heapTooLarge(u full) (cause, bool) {
 		if heap.Bytes < u.limit {
 			why.text = fmt.Sprintf("%s allows a heap of %s, which leaves only %s for off-heap memory", memsize.Source(*heap.Flag), memsize.Text(heap.Bytes), memsize.Text(u.limit-heap.Bytes))
 		}
-		why.inferred = !u.CommandLineRead
+		why.most = provenIf(u.CommandLineRead)
 		risk = fmt.Sprintf("If the app needs all %s, set limits.memory to %s instead.", memsize.Text(heap.Bytes), memsize.Quantity(memsize.LimitFor(runtime, heap.Bytes)))
 		if heap.Percent > 0 {
 			risk = "If the app needs a larger heap, raise the heap and limits.memory together."
@@ -68,7 +68,7 @@ func offHeap(u full) (cause, bool) {
 	if !u.killed || !known || heap.Bytes >= u.limit || heap.Flag == nil || !u.heapFills() {
 		return cause{}, false
 	}
-	why := cause{reason: reasonOffHeap, shortFix: "raise the memory limit", inferred: true, because: append(slices.Clip(u.Because), heap.Flag.Evidence)}
+	why := cause{reason: reasonOffHeap, shortFix: "raise the memory limit", most: report.Likely, because: append(slices.Clip(u.Because), heap.Flag.Evidence)}
 	by := heap.Flag.String()
 	if u.Runtime.Name == program.Go { // a soft limit, which live data exceed
 		raised := memsize.StepOn(u.Pod, u.limit)
@@ -81,7 +81,7 @@ func offHeap(u full) (cause, bool) {
 	raised := min(memsize.RoundUp(heap.Bytes+memsize.Step(rest)), memsize.StepOn(u.Pod, u.limit))
 	why.text = fmt.Sprintf("The heap is at most %s (%s), so %s need more than %s", memsize.Text(heap.Bytes), by, u.Runtime.OffHeap, memsize.Text(rest))
 	why.arithmetic = fmt.Sprintf("heap %s + off-heap %s, up from %s = limit %s", memsize.Text(heap.Bytes), memsize.Text(raised-heap.Bytes), memsize.Text(rest), memsize.Text(raised))
-	why.remedies = u.raise(raised, "leave the heap as it is, and run this again for the measured peak.")
+	why.remedies = u.raise(memsize.Need{Limit: raised, Why: "leave the heap as it is, and run this again for the measured peak."})
 	// A percentage would grow with the limit, and an unread command line may set a larger heap than the pod spec.
 	if u.Runtime.Name == program.JVM && (heap.Percent > 0 || !u.CommandLineRead && heap.Flag.Source == profile.Env) {
 		goal := fmt.Sprintf("Raise limits.memory to %s and keep the heap at %s.", memsize.Quantity(raised), memsize.Text(heap.Bytes))
@@ -97,13 +97,13 @@ func heapNotSeen(u full) (cause, bool) {
 	if !u.killed || !hasDefault || byDefault.Flag != nil || !u.CommandLineRead || !u.heapFills() {
 		return cause{}, false
 	}
-	why := cause{reason: reasonOffHeap, shortFix: "raise the memory limit", inferred: true, because: u.Because,
+	why := cause{reason: reasonOffHeap, shortFix: "raise the memory limit", most: report.Likely, because: u.Because,
 		text: fmt.Sprintf("No heap option was seen; with the default heap of %s, off-heap memory filled the rest", memsize.Text(byDefault.Bytes))}
 	if _, plausible := u.Heap(u.limit); !plausible {
-		why.reason = ""
+		why.reason, why.most = "", report.Possible
 		why.text = fmt.Sprintf("The heap's ceiling is unknown: %s held %s, so an option that was not seen may set it", u.name(), memsize.Text(u.Resident()))
 	}
-	why.remedies = append(u.raise(0, neverSeen), memsize.FindHeap(u.Profile))
+	why.remedies = append(u.raise(memsize.Need{}), memsize.FindHeap(u.Profile))
 	return why, true
 }
 
@@ -128,7 +128,7 @@ func goIgnoresLimit(u full) (cause, bool) {
 		return cause{}, false
 	}
 	heap := memsize.HeapFor(program.Go, u.limit)
-	why := cause{reason: reasonGoIgnoresLimit, shortFix: "set GOMEMLIMIT", inferred: true, because: u.Because,
+	why := cause{reason: reasonGoIgnoresLimit, shortFix: "set GOMEMLIMIT", most: report.Likely, because: u.Because,
 		text:       "Without GOMEMLIMIT, Go ignores the limit and lets garbage double the heap",
 		arithmetic: fmt.Sprintf("limit %s − %s for %s = %s", memsize.Text(u.limit), memsize.Text(u.limit-heap), u.Runtime.OffHeap, memsize.Text(heap))}
 	if lazy {

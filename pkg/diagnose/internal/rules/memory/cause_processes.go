@@ -26,7 +26,7 @@ func forkCopy(u full) (cause, bool) {
 	if u.fill.anon < u.fill.total/2 || u.Runtime.Name == program.PostgreSQL {
 		return cause{}, false
 	}
-	why := cause{reason: reasonForkCopy, shortFix: "raise the memory limit", inferred: !u.killed}
+	why := cause{reason: reasonForkCopy, shortFix: "raise the memory limit", most: provenIf(u.killed)}
 	var need uint64
 	if all := u.family(); len(all) >= 2 && all[1].Private() > u.limit/20*11 {
 		size, copies := all[0].Private(), uint64(len(profile.Pool(all)))
@@ -34,7 +34,7 @@ func forkCopy(u full) (cause, bool) {
 		why.text = fmt.Sprintf("%s forked with %s in use, and copy-on-write duplicated the pages that changed", u.name(), memsize.Text(size))
 		why.arithmetic = fmt.Sprintf("%d processes × %s + 25%% ≈ %s", copies, memsize.Text(size), memsize.Text(memsize.WithHeadroom(need)))
 	} else if m, saving := u.saving(); saving && u.killed && len(u.processes) == 0 {
-		need, why.inferred = u.limit/5*8, true
+		need, why.most = u.limit/5*8, report.Likely
 		why.text = "Redis forked for a snapshot, and copy-on-write duplicated the pages that changed"
 		why.because = []report.Evidence{u.LastLog().Evidence(m, "the snapshot never finished")}
 	} else {
@@ -44,7 +44,7 @@ func forkCopy(u full) (cause, bool) {
 	if u.Runtime.Name == program.Redis {
 		advice = "a snapshot or AOF rewrite can need twice the data set."
 	}
-	why.remedies = u.raise(memsize.WithHeadroom(need), advice)
+	why.remedies = u.raise(memsize.Need{Limit: memsize.WithHeadroom(need), Why: advice})
 	return why, true
 }
 
@@ -120,7 +120,7 @@ func workersPerCPU(u full) (cause, bool) {
 	if w.server != "nginx" {
 		want = max(want, 2) // one request at a time would block health checks
 	}
-	why := cause{reason: reasonWorkerPerCPU, shortFix: "run fewer workers", inferred: true, because: u.Because,
+	why := cause{reason: reasonWorkerPerCPU, shortFix: "run fewer workers", most: report.Likely, because: u.Because,
 		text: fmt.Sprintf("%s most likely starts one worker for each of the node's %d CPUs", w.server, cpus)}
 	if w.each > 0 {
 		spare := u.limit / 100 * 85
@@ -156,7 +156,7 @@ func manyWorkers(u full) (cause, bool) {
 	}
 	why := cause{reason: reasonManyWorkers, shortFix: "raise the memory limit", text: fmt.Sprintf("%d workers share the limit", w.workers)}
 	if w.configured {
-		why.because, why.inferred = []report.Evidence{w.flag.Evidence}, w.each == 0
+		why.because, why.most = []report.Evidence{w.flag.Evidence}, provenIf(w.each > 0)
 	}
 	limit := uint64(0)
 	if w.each > 0 {
@@ -166,6 +166,6 @@ func manyWorkers(u full) (cause, bool) {
 			limit, why.arithmetic = need, fmt.Sprintf("%d × %s + %s + 25%% ≈ %s", w.workers, memsize.Text(w.each), memsize.Text(w.parent), memsize.Text(need))
 		}
 	}
-	why.remedies = u.raise(limit, "or run fewer workers.")
+	why.remedies = u.raise(memsize.Need{Limit: limit, Why: "or run fewer workers."})
 	return why, true
 }

@@ -15,6 +15,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+// leastLimit is the least limit to propose.
+const leastLimit = 64 << 20
+
 const (
 	reasonVolumeFull report.Reason = "MemoryVolumeFull"
 	reasonPodFull    report.Reason = "PodMemoryFull"
@@ -72,9 +75,9 @@ func containerStartOOM(c *facts.Pod) []report.Finding {
 			f.Reason = reasonPodFull
 			f.Cap(report.Likely)
 		}
-		f.Headline = fmt.Sprintf("the pod already uses %s of memory before the container starts", ofSize(current, limit))
+		f.Headline = fmt.Sprintf("the pod already uses %s of memory before the container starts", memsize.PartOf(current, limit))
 		held := min(float64(shmem)/float64(limit), 1)
-		f.Figures = []report.Figure{{Name: "tmpfs", Share: &held, Text: ofSize(shmem, limit) + " remains from the previous container"}}
+		f.Figures = []report.Figure{{Name: "tmpfs", Share: &held, Text: memsize.PartOf(shmem, limit) + " remains from the previous container"}}
 		f.Because = append(f.Because, c.EndEvidence(k, "the runtime failed to start the container"),
 			c.FileEvidence(pod.File("memory.current"), "", fmt.Sprint(current), "current usage of the pod"),
 			c.FileEvidence(pod.File("memory.stat"), "shmem", fmt.Sprint(shmem), "tmpfs pages remain after the container that wrote them exits"))
@@ -197,7 +200,7 @@ func startLimitTooLow(c *facts.Pod, k facts.Container) report.Finding {
 	}
 	f.Reason, f.ShortFix = "MemoryLimitTooSmall", "raise limits.memory"
 	f.Headline = "limits.memory of " + limit + " is too low to start a container"
-	more, ok := largerLimit(c, k, false, max(leastLimit, 2*memsize.Bytes(k.Resources.Limits)), "the runtime needs a few MiB to start a container.")
+	more, ok := memsize.Raise(c, k, false, memsize.Need{Limit: max(leastLimit, 2*memsize.Bytes(k.Resources.Limits)), Why: "the runtime needs a few MiB to start a container."})
 	if !ok {
 		more.Summary = "Raise limits.memory. The runtime needs a few MiB to start a container."
 	}

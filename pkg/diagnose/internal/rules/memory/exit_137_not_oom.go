@@ -78,6 +78,7 @@ func exit137NotOOM(c *facts.Pod) []report.Finding {
 			summary += "; the sender of the signal is unknown"
 		}
 		f := report.NewFinding(report.Exit137NotOOM, confidence, c.Subject(k.Name), summary+".")
+		f.Harm = float64(endings(k))
 		f.Headline, f.Figures = cause.headline, append(exits.Figures(c, k, "killed", cause.after()), cause.figures...)
 		f.Reason, f.Key, f.ShortFix = cause.reason, cause.key, cause.shortFix
 		if !found {

@@ -118,7 +118,7 @@ func jvmIgnoresLimit(u full) (cause, bool) {
 	if !ok || heap == 0 {
 		return cause{}, false
 	}
-	why := cause{reason: reasonJVMIgnoresLimit, shortFix: "fit the heap to the limit", inferred: b.unsure || !u.CommandLineRead, because: []report.Evidence{b.because},
+	why := cause{reason: reasonJVMIgnoresLimit, shortFix: "fit the heap to the limit", most: provenIf(!b.unsure && u.CommandLineRead), because: []report.Evidence{b.because},
 		text: fmt.Sprintf("The JVM most likely does not detect the limit, and sizes its heap at %g%% of node memory, %s", b.percent, check.Bytes(b.heap))}
 	newer := "JDK 25 or later"
 	if b.old || u.Pod.Mode == cgroup.V1 {

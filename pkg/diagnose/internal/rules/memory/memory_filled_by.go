@@ -253,7 +253,7 @@ func fillFindings(c *facts.Pod, f fill) []report.Finding {
 			field string
 			bytes uint64
 			means string
-		}{{"anon", f.anon, anonMeans}, {"shmem", f.shmem, "tmpfs and shared memory"}, {"file − shmem", f.file, "page cache"}, {"kernel + sock", f.kernel, f.detail}} {
+		}{{"anon", f.anon, memcg.AnonMeans}, {"shmem", f.shmem, "tmpfs and shared memory"}, {"file − shmem", f.file, "page cache"}, {"kernel + sock", f.kernel, f.detail}} {
 			finding.Because = append(finding.Because, report.Evidence{Source: f.source, Field: part.field, Value: fmt.Sprint(part.bytes), Means: part.means, At: f.at})
 		}
 		finding.Remedies = fillRemedies(c, k.code)

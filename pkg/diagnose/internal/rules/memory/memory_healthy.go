@@ -9,6 +9,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/exits"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/inuse"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memcg"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -60,7 +61,8 @@ func memoryHealthy(c *facts.Pod) []report.Finding {
 			because = append(because, eventsEvidence(c.Node, scope, false, "container "+k.Name, "oom", "oom_kill", "max")...)
 		}
 	}
-	if len(parts) == 0 || !podHasRoom(c) {
+	podNear := podNearLimit(c)
+	if len(parts) == 0 || podNear == facts.Yes {
 		return nil
 	}
 	f := report.NewFinding(report.MemoryHealthy, report.Proven, c.Subject(""),
@@ -68,6 +70,9 @@ func memoryHealthy(c *facts.Pod) []report.Finding {
 	describeSizing(c, &f)
 	if slices.ContainsFunc(memoryGroups(c), mostlyFull) {
 		f.Cap(report.Likely) // a sample of seconds cannot exclude a slow leak
+	}
+	if podNear == facts.Unknown || !allMeasured(c) {
+		f.Cap(report.Likely)
 	}
 	return []report.Finding{f}
 }
@@ -88,16 +93,25 @@ func memoryTrouble(c *facts.Pod) bool {
 	return len(hugePagesRefused(c)) > 0
 }
 
-// podHasRoom says whether the pod's own group is well below its limit, as far
-// as it was read: what a container left behind is charged there, and so are all
-// containers together.
-func podHasRoom(c *facts.Pod) bool {
-	m := memcg.ReadGroup(c, c.Groups.Pod, "the pod's cgroup", "", oomOf(c).Slice)
-	if !m.Limited() || m.StatErr != nil {
-		return true
+// podNearLimit judges the pod's own cgroup, which holds all its containers and what their earlier runs left behind.
+func podNearLimit(c *facts.Pod) facts.Answer {
+	m := inuse.OfGroup(c, memcg.ReadGroup(c, c.Groups.Pod, "the pod's cgroup", "", oomOf(c).Slice))
+	if limit, limited := c.MemoryLimit(); limited {
+		m.Limit = limit
 	}
-	held, ok := m.Stat.Held()
-	return !ok || float64(held.Bytes) < memcg.NearLimitShare*float64(m.Limit.Bytes) || flat(c, c.OnlyContainerName(), m.Limit.Bytes)
+	m.Swappable = 0 // a pod that has to swap is not healthy
+	m.Flat = m.NearLimit() == facts.Yes && flat(c, c.OnlyContainerName(), m.Limit)
+	return m.NearLimit()
+}
+
+// allMeasured reports whether every running container's cgroup was read, and shows that reclaim costs it nothing.
+func allMeasured(c *facts.Pod) bool {
+	for _, k := range c.Containers() {
+		if _, read := c.ContainerGroup(k.Name); k.Running() && !read {
+			return false
+		}
+	}
+	return !slices.ContainsFunc(memoryGroups(c), func(m memcg.Group) bool { return !m.IsPod(c) && mayThrash(c, m) })
 }
 
 // memoryWell says whether a container has room: what cannot be taken back
@@ -122,19 +136,19 @@ func memoryWell(c *facts.Pod, name string, g cgroup.Group) (string, []report.Evi
 	if limit.Max {
 		return fmt.Sprintf("container %s uses %s and has no limit", name, check.BothBytes(current)), because, true
 	}
+	group := memcg.ReadGroup(c, g, "container "+name, name, memcg.Events{})
+	m := inuse.OfGroup(c, group)
 	held, text := current, "in use"
-	if stat, err := g.MemoryStat(); err == nil {
-		if h, ok := stat.Held(); ok && !h.Floor && h.Bytes <= current {
-			held, text = h.Bytes, "unreclaimable"
-			because = append(because, c.FileEvidence(g.File("memory.stat"), "anon + shmem + kernel − slab_reclaimable + sock + unevictable", fmt.Sprint(h.Bytes), "unreclaimable without swap: "+h.Arithmetic))
-		}
+	if h, _ := group.Stat.Held(); m.Basis == inuse.Unreclaimable && m.Held <= current {
+		held, text = m.Held, "unreclaimable"
+		because = append(because, c.FileEvidence(g.File("memory.stat"), "anon + shmem + kernel − slab_reclaimable + sock + unevictable", fmt.Sprint(held), "unreclaimable without swap: "+h.Arithmetic))
 	}
-	usage := usageOfGroup(c, memcg.ReadGroup(c, g, "container "+name, name, memcg.Events{}))
+	usage := usageOfGroup(c, group)
 	because = append(because, usage.because...)
 	if usage.top != "" {
 		text += ", kubectl top shows " + usage.top
 	}
-	if float64(held) >= memcg.NearLimitShare*float64(limit.Bytes) {
+	if m.NearLimit() != facts.No {
 		if !flat(c, name, limit.Bytes) {
 			return "", nil, false
 		}

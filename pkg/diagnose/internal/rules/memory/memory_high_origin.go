@@ -11,6 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memcg"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memsize"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -47,7 +48,7 @@ func highOriginOf(c *facts.Pod, m memcg.Group, high cgroup.Limit, highErr error)
 	if bytes, text := lowestLimit(c, m, factor); hasFactor && text != "" {
 		least, effect = bytes, text
 	}
-	raise, ok := limitOfGroup(c, m, max(least, 2*m.Limit.Bytes), "a higher limit also raises memory.high.")
+	raise, ok := limitOfGroup(c, m, memsize.Need{Limit: max(least, 2*m.Limit.Bytes), Why: "a higher limit also raises memory.high."})
 	if !ok {
 		raise.Summary = "Raise limits.memory, or set requests.memory equal to it so that the kubelet sets no memory.high."
 	}

@@ -3,7 +3,6 @@ package memory
 import (
 	"fmt"
 	"math"
-	"slices"
 	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
@@ -82,7 +81,7 @@ func highThrottled(c *facts.Pod, m memcg.Group) (report.Finding, bool) {
 		f.Because = append(f.Because, c.FileEvidence(m.Group.File("memory.max"), "", m.Limit.String(), "the limit that triggers an OOM kill"))
 	}
 	f.Because = append(f.Because, psi.evidence...)
-	f.Because = append(f.Because, statEvidence(c, m, "anon", anonMeans, "file", "page cache, including tmpfs", "shmem", "tmpfs")...)
+	f.Because = append(f.Because, m.StatEvidence(c, "anon", memcg.AnonMeans, "file", "page cache, including tmpfs", "shmem", "tmpfs")...)
 	f.Because = append(f.Because, memoryCount(c, m, "max", "times the limit was reached")...)
 	f.Because = append(f.Because, memoryCount(c, m, "oom", "OOMs")...)
 	if swap, err := m.Group.MemorySwapMax(); err == nil {
@@ -98,7 +97,7 @@ func highThrottled(c *facts.Pod, m memcg.Group) (report.Finding, bool) {
 			f.Headline = fmt.Sprintf("throttled at memory.high of %s, below the %s limit", check.Bytes(high.Bytes), check.Bytes(m.Limit.Bytes))
 		}
 	}
-	f.Figures = psi.figures()
+	f.Figures, f.Harm = psi.figures(), psi.some
 	f.Remedies = append(origin.remedies, report.Remedy{
 		Summary: "Reduce the container's memory usage. The memory-filled-by findings show what uses it.",
 	})
@@ -126,7 +125,7 @@ func reclaimable(c *facts.Pod, m memcg.Group) (uint64, bool) {
 	if !ok {
 		return 0, false
 	}
-	swap, known := swapRoom(c, m)
+	swap, known := memcg.SwapRoom(c, m)
 	if !known {
 		return 0, false
 	}
@@ -161,18 +160,4 @@ func highSummary(m memcg.Group, high cgroup.Limit, highErr error, times, grown u
 		fmt.Fprintf(&b, "; usage cannot reach the %s limit, so no OOM kill restarts the workload", check.Bytes(m.Limit.Bytes))
 	}
 	return b.String() + "."
-}
-
-// statEvidence quotes keys of memory.stat, given with their meanings.
-func statEvidence(c *facts.Pod, m memcg.Group, keyAndMeaning ...string) []report.Evidence {
-	if m.StatErr != nil {
-		return nil
-	}
-	var out []report.Evidence
-	for pair := range slices.Chunk(keyAndMeaning, 2) {
-		if v, ok := m.Stat.Get(pair[0]); ok {
-			out = append(out, c.FileEvidence(m.Group.File("memory.stat"), pair[0], fmt.Sprint(v), pair[1]))
-		}
-	}
-	return out
 }

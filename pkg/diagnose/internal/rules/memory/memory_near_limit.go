@@ -6,42 +6,85 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/inuse"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memcg"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memsize"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// memoryNearLimit speaks of a group whose memory that cannot be taken back is
-// close to its limit: the next growth is an OOM kill. Page cache does not
-// count, nor what could still be swapped out. Where an OOM kill has come
-// already, its own finding says more, and so do memory-high-throttled and memory-reclaim-thrash.
+// memoryNearLimit reports a container or pod whose next growth is an OOM kill. A finding about a kill, memory.high or thrashing
+// says more, and replaces it.
 func memoryNearLimit(c *facts.Pod) []report.Finding {
-	out := nearLimitByCounters(c)
-	said := map[string]bool{} // containers of whose limit enough is said
-	for _, m := range memoryGroups(c) {
-		if f, ok := oomWithoutKill(c, m); ok {
-			said[m.Container], out = true, append(out, f)
+	var out []report.Finding
+	covered := map[string]bool{} // containers whose limit another finding is about
+	for _, k := range c.Containers() {
+		if m, ok := withoutCgroupLimit(c, k); ok {
+			if f, near := nearLimitWithCause(c, m, k.Name, "container "+k.Name); near {
+				covered[k.Name], out = true, append(out, f)
+			}
 		}
-		// The pod's group repeats what holds for its only container.
-		if !m.Limited() || oomKnown(c, m) || m.Container != "" && said[m.Container] {
+	}
+	for _, g := range memoryGroups(c) {
+		if f, ok := oomWithoutKill(c, g); ok {
+			covered[g.Container], out = true, append(out, f)
+		}
+		// The pod's cgroup repeats what holds for its only container.
+		if !g.Limited() || oomKnown(c, g) || g.Container != "" && covered[g.Container] {
 			continue
 		}
-		_, throttled := highThrottled(c, m)
-		if _, thrashing := thrash(c, m); throttled || thrashing {
-			said[m.Container] = true
-			continue
-		}
-		f, ok := nearLimitFinding(c, m)
-		if ok && flat(c, m.Container, m.Limit.Bytes) && (!m.IsPod(c) || f.Reason != reasonVolumeFull) {
-			continue
-		}
-		if !ok {
-			f, ok = growing(c, m)
-		}
-		if ok {
-			said[m.Container], out = true, append(out, f)
+		_, throttled := highThrottled(c, g)
+		if _, thrashing := thrash(c, g); throttled || thrashing {
+			covered[g.Container] = true
+		} else if f, ok := groupNearLimit(c, g); ok {
+			covered[g.Container], out = true, append(out, f)
 		}
 	}
 	return out
+}
+
+// withoutCgroupLimit measures a container whose memory.max was not read, unless its last run ended in an OOM kill.
+func withoutCgroupLimit(c *facts.Pod, k facts.Container) (inuse.Memory, bool) {
+	if g, exists := c.ContainerGroup(k.Name); exists {
+		if _, err := g.MemoryMax(); err == nil {
+			return inuse.Memory{}, false
+		}
+	}
+	killed := k.End() != nil && k.End().Reason == facts.ReasonOOMKilled || c.ExitedInSample(k.Name) && len(killedInSample(c)) == 1
+	if killed || c.Ended() {
+		return inuse.Memory{}, false
+	}
+	return inuse.MemoryOf(c, k)
+}
+
+func nearLimitWithCause(c *facts.Pod, m inuse.Memory, container, who string) (report.Finding, bool) {
+	f, near := m.NearLimitFinding(c.Subject(container), who)
+	if near {
+		fullNow(c, container, m.Limit).cause().describe(&f)
+	}
+	return f, near
+}
+
+// groupNearLimit adds what only a cgroup shows: its trend and its events.
+func groupNearLimit(c *facts.Pod, g memcg.Group) (report.Finding, bool) {
+	m := inuse.OfGroup(c, g)
+	if m.Basis == inuse.Usage && m.NearLimit() == facts.Unknown {
+		c.Gaps.AddError(c.FilePath(g.Group.File("memory.stat")), g.StatErr, "whether the memory usage of "+g.Who+" is harmless page cache", "")
+	}
+	f, near := nearLimitWithCause(c, m, g.Container, g.Who)
+	if !near {
+		return growing(c, g)
+	}
+	// A container's flat usage says nothing about files that an earlier run left in a volume.
+	if leftBehind := g.IsPod(c) && f.Reason == reasonVolumeFull; !leftBehind && flat(c, g.Container, m.Limit) {
+		return report.Finding{}, false
+	}
+	if _, known := memcg.SwapRoom(c, g); !known {
+		c.Gaps.AddFailure(c.FilePath(g.Group.File("memory.swap.max")), report.FailureNotCollected, "", "whether part of the memory can be swapped out", "")
+	}
+	usage := usageOfGroup(c, g)
+	f.Because = check.Dedupe(slices.Concat(f.Because, memoryCount(c, g, "max", "times the limit was reached and reclaim succeeded"), memoryCount(c, g, "oom", "OOMs"), usage.because))
+	f.Arithmetic += usage.arithmetic
+	return f, true
 }
 
 // oomWithoutKill speaks of a container that met its limit again and again, and lost no process. A few such are usual where a process
@@ -58,7 +101,9 @@ func oomWithoutKill(c *facts.Pod, m memcg.Group) (report.Finding, bool) {
 	f.Reason = "OOMWithoutKill"
 	f.State, f.Headline = "out of memory", headline
 	f.Figures = []report.Figure{report.FigureCause.Row("most likely oom_score_adj is -1000, so processes hang or allocations fail")}
-	if more, ok := limitOfGroup(c, m, 0, neverSeen); ok {
+	f.Harm = float64(ooms)
+	f.CapCause(report.Likely)
+	if more, ok := limitOfGroup(c, m, memsize.Need{}); ok {
 		f.Remedies = []report.Remedy{more}
 	}
 	return f, true
@@ -75,54 +120,4 @@ func oomKnown(c *facts.Pod, m memcg.Group) bool {
 	e := oomOf(c)
 	return m.IsPod(c) && len(e.kills) > 0 || m.Container != "" && (len(e.of(m.Container)) > 0 ||
 		slices.ContainsFunc(oomVictims(c, e), func(k facts.Container) bool { return k.Name == m.Container }))
-}
-
-func nearLimitFinding(c *facts.Pod, m memcg.Group) (report.Finding, bool) {
-	if m.StatErr != nil {
-		if m.CurrentErr == nil && float64(m.Current) >= memcg.NearLimitShare*float64(m.Limit.Bytes) {
-			c.Gaps.AddError(c.FilePath(m.Group.File("memory.stat")), m.StatErr, "whether the memory usage of "+m.Who+" is harmless page cache", "")
-		}
-		return report.Finding{}, false
-	}
-	held, ok := m.Stat.Held()
-	if !ok {
-		return report.Finding{}, false
-	}
-	stuck, arithmetic := held.Bytes, held.Arithmetic
-	swap, swapKnown := swapRoom(c, m)
-	if swapKnown && swap > 0 {
-		anon, _ := m.Stat.Anon()
-		shmem, _ := m.Stat.Shmem()
-		swap = min(swap, min(anon+shmem, stuck))
-		stuck -= swap
-		arithmetic = fmt.Sprintf("%s; minus %d that fit in swap = %d", arithmetic, swap, stuck)
-	}
-	share := float64(stuck) / float64(m.Limit.Bytes)
-	if share < memcg.NearLimitShare {
-		return report.Finding{}, false
-	}
-	atLeast := ""
-	if held.Floor {
-		atLeast = "at least "
-	}
-	f := report.NewFinding(report.MemoryNearLimit, report.Proven, c.Subject(m.Container),
-		fmt.Sprintf("%s uses %s%s of unreclaimable memory, %s of its limit of %s. %s remains before an OOM kill.",
-			check.Sentence(m.Who), atLeast, check.BothBytes(stuck), check.Percent(share), check.BothBytes(m.Limit.Bytes), check.Bytes(m.Limit.Bytes-min(stuck, m.Limit.Bytes))))
-	if !swapKnown {
-		f.Cap(report.Likely)
-		c.Gaps.AddFailure(c.FilePath(m.Group.File("memory.swap.max")), report.FailureNotCollected, "", "whether part of the memory can be swapped out", "")
-	}
-	f.Because = append(f.Because, c.FileEvidence(m.Group.File("memory.max"), "", m.Limit.String(), m.Who))
-	f.Because = append(f.Because, statEvidence(c, m, "anon", anonMeans, "shmem", "tmpfs and shared memory", "kernel", "kernel memory",
-		"slab_reclaimable", "the reclaimable part of kernel memory", "sock", "socket buffers")...)
-	f.Because = append(f.Because, memoryCount(c, m, "max", "times the limit was reached and reclaim succeeded")...)
-	f.Because = append(f.Because, memoryCount(c, m, "oom", "OOMs")...)
-	f.Arithmetic = fmt.Sprintf("%s; %d / %d = %s", arithmetic, stuck, m.Limit.Bytes, check.Percent(share))
-	usage := usageOfGroup(c, m)
-	f.Because = check.Dedupe(append(f.Because, usage.because...))
-	f.Arithmetic += usage.arithmetic
-	f.Headline = fmt.Sprintf("%s of memory remains before an OOM kill", check.Bytes(m.Limit.Bytes-min(stuck, m.Limit.Bytes)))
-	f.Figures = []report.Figure{{Name: "memory", Share: &share, Text: ofSize(stuck, m.Limit.Bytes) + " is unreclaimable"}}
-	fullNow(c, m.Container, m.Limit.Bytes).cause().describe(&f)
-	return f, true
 }

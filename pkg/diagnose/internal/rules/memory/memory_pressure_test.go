@@ -148,7 +148,7 @@ func memoryPressureFamily() bundletest.Family {
 			stalls(b, bundletest.PodGroup, 50, 50)
 		}, Want: []string{"memory-high-throttled@ proven"}},
 
-		{Name: "heap near the limit", On: bundletest.CachePod, Edit: heap(120 << 20), Want: []string{near}, Text: []string{"121Mi (126877696 bytes)", "94.5%", "anon 125829120 + shmem 0 + (kernel 1048576 − slab_reclaimable 0) + sock 0 = 126877696"}},
+		{Name: "heap near the limit", On: bundletest.CachePod, Edit: heap(120 << 20), Want: []string{near}, Edits: []string{"limits.memory=192Mi"}, Text: []string{"anon 125829120 + shmem 0 + (kernel 1048576 − slab_reclaimable 0) + sock 0 = 126877696"}},
 		{Name: "heap near the limit, one reading", On: bundletest.CachePod, Edit: after(heap(120<<20), (*bundletest.Bundle).OneReading), Want: []string{near}},
 		{Name: "heap below nine tenths", On: bundletest.CachePod, Edit: heap(113 << 20), Want: []string{"memory-healthy@ likely"}},
 		{Name: "heap below eight tenths", On: bundletest.CachePod, Edit: heap(100 << 20), Want: []string{well}},
@@ -189,13 +189,19 @@ func memoryPressureFamily() bundletest.Family {
 			uses(b, "app", 5<<20, 0, 0)
 			uses(b, bundletest.PodGroup, 6<<20, 118<<20, 118<<20)
 		}, Want: []string{near}, Text: []string{"The pod's cgroup uses 125Mi"}},
+		{Name: "the pod's usage not read", On: bundletest.CachePod, Edit: func(b *bundletest.Bundle) { b.Drop(bundletest.PodGroup, "memory.current", "memory.stat") }, Want: []string{"memory-healthy@ likely"}},
+		{Name: "one container's cgroup not read", On: bundletest.SidecarPod, Edit: func(b *bundletest.Bundle) { b.Status("proxy").ContainerID = "containerd://" + strings.Repeat("0", 64) }, Want: []string{"memory-healthy@ likely"}},
+		{Name: "the cost of refaults not read", On: bundletest.CachePod, Edit: after(thrashes, func(b *bundletest.Bundle) {
+			b.OneReading()
+			b.Drop("app", "memory.pressure")
+		}), Want: []string{"memory-healthy@ likely"}},
 		{Name: "no limit", On: bundletest.Recorded("smt2-k612/bundle", "shop", "besteffort"), Want: []string{well}},
 		{Name: "a Java machine whose heap is too large", On: bundletest.CachePod, Edit: after(heap(120<<20), func(b *bundletest.Bundle) {
 			b.Container("app").Env = []corev1.EnvVar{{Name: "JAVA_TOOL_OPTIONS", Value: "-Dpassword=hunter2 -Xmx100m"}}
 			b.Processes("app", bundletest.Process{Name: "java", Command: "java", AnonMiB: 120})
-		}), Want: []string{near}, Text: []string{"leaves only 28Mi", `"value":"-Xmx100m"`, "-Xmx64m"}, Lacks: []string{"hunter2"}},
+		}), Want: []string{near}, Reason: reasonHeapExceedsLimit, CauseConfidence: report.Proven, Edits: []string{"env[_JAVA_OPTIONS].value=-Xmx64m"}, Lacks: []string{"hunter2"}},
 
-		{Name: "a limit too small for its cache", On: bundletest.CachePod, Edit: thrashes, Want: []string{thrash}, Text: []string{"1234 times", "50000 pages × 4096 bytes", "30% of the sample"}},
+		{Name: "a limit too small for its cache", On: bundletest.CachePod, Edit: thrashes, Want: []string{thrash}, Edits: []string{"limits.memory=512Mi"}, Text: []string{"50000 pages × 4096 bytes"}},
 		{Name: "counted at the pod's group alone", On: bundletest.CachePod, Edit: after(thrashes, func(b *bundletest.Bundle) {
 			counts(b, "app", "max", 0, 0)
 			counts(b, bundletest.PodGroup, "max", 700, 1234)

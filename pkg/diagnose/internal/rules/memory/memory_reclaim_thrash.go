@@ -5,9 +5,11 @@ import (
 	"math"
 	"slices"
 
+	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memcg"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memsize"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -44,10 +46,16 @@ func thrash(c *facts.Pod, m memcg.Group) (report.Finding, bool) {
 		return report.Finding{}, false
 	}
 	psi, psiKnown := memoryStall(c, m.Group)
-	if psiKnown && (psi.most() < memcg.StalledShare || occasional(m, psi)) {
-		return report.Finding{}, false // what is taken is soon back
-	}
 	f := report.NewFinding(report.MemoryReclaimThrash, report.Proven, c.Subject(m.Container), "")
+	f.Harm = psi.some
+	if psiKnown && (psi.most() < memcg.StalledShare || occasional(m, psi)) {
+		slowed, ok := slowedWhileBusy(c, m, r)
+		if !ok {
+			return report.Finding{}, false // reclaim keeps up
+		}
+		f.Cap(report.Likely)
+		psi.evidence = append(psi.evidence, slowed)
+	}
 	// Reclaim and refaults run on the CPU quota of the container.
 	f.Explains = []report.Code{report.CPUQuotaThrottled, report.CPUQuotaBurstThrottled, report.CPUInitThrottled}
 	grown, sampled := grownEvent(c, m, "max")
@@ -91,11 +99,11 @@ func thrash(c *facts.Pod, m memcg.Group) (report.Finding, bool) {
 	f.Because = append(f.Because, r.evidence...)
 	f.Because = append(f.Because, psi.evidence...)
 	f.Because = append(f.Because, c.FileEvidence(m.Group.File("memory.max"), "", m.Limit.String(), m.Who))
-	f.Because = append(f.Because, statEvidence(c, m, "anon", anonMeans, "file", "page cache, including tmpfs", "pgmajfault", "major faults, which read from disk")...)
+	f.Because = append(f.Because, m.StatEvidence(c, "anon", memcg.AnonMeans, "file", "page cache, including tmpfs", "pgmajfault", "major faults, which read from disk")...)
 	f.Arithmetic = fmt.Sprintf("%d pages × %d bytes = %d bytes read again", r.count, memcg.PageSize, r.bytes)
 	f.Headline = fmt.Sprintf("thrashing at the %s memory limit: reread %s from disk", check.Bytes(m.Limit.Bytes), check.Bytes(r.bytes))
 	f.Figures = psi.figures()
-	more, ok := limitOfGroup(c, m, 0, "the pages in active use do not fit in the current limit.")
+	more, ok := limitOfGroup(c, m, memsize.Need{Why: "the pages in active use do not fit in the current limit."})
 	if !ok {
 		more.Summary = "Raise limits.memory to fit the pages in active use, or process less data at a time."
 	}
@@ -111,6 +119,38 @@ func thrash(c *facts.Pod, m memcg.Group) (report.Finding, bool) {
 	return f, true
 }
 
+// slowedWhileBusy finds thrashing in a program that is mostly idle, so that its stalls are a small share of the sample but not of
+// its work. Major faults tell mapped pages that are needed again from a file that is read in sequence.
+func slowedWhileBusy(c *facts.Pod, m memcg.Group, r refaults) (report.Evidence, bool) {
+	const leastFaults, leastShare = 100, 0.1
+	faults, _ := grownStat(c, m, "pgmajfault")
+	stalled, _ := c.Node.Grown(m.Group, stalledUsec("some"))
+	busy, measured := c.Node.Grown(m.Group, func(g cgroup.Group) (uint64, bool) {
+		stat, err := g.CPUStat()
+		usage, ok := stat.UsageUsec()
+		return usage, err == nil && ok
+	})
+	if !measured || busy == 0 || faults < leastFaults || !r.recur(m) || float64(stalled) < leastShare*float64(busy) {
+		return report.Evidence{}, false
+	}
+	return c.FileEvidence(m.Group.File("cpu.stat"), "usage_usec", fmt.Sprintf("+%d", busy),
+		fmt.Sprintf("CPU time during the sample; waiting for memory added %s to it", check.Percent(float64(stalled)/float64(busy)))), true
+}
+
+// mayThrash reports a container without a finding for which thrashing is not excluded: it has reached its limit, and its refaults
+// are unknown, or recur and were not seen to be free.
+func mayThrash(c *facts.Pod, m memcg.Group) bool {
+	if reached, _, counted := m.Count("max"); !m.Limited() || counted && reached == 0 {
+		return false
+	}
+	r := refaultsOf(c, m)
+	if !r.known {
+		return m.CurrentErr != nil || float64(m.Current) >= memcg.NearLimitShare*float64(m.Limit.Bytes)
+	}
+	_, err := m.Group.Pressure("memory")
+	return r.recur(m) && err != nil && !r.sampled
+}
+
 // occasional reports whether the sample caught one pass over a large file: the stall is moderate, and the kernel's averages over
 // 1 and 5 minutes show that it does not last.
 func occasional(m memcg.Group, now stall) bool {
@@ -122,9 +162,14 @@ func occasional(m memcg.Group, now stall) bool {
 // refaults are pages that had been taken back and were needed again.
 type refaults struct {
 	file, anon, count, bytes uint64
-	sampled                  bool
-	evidence                 []report.Evidence
+	// lifetime is the number of pages since the cgroup was created.
+	lifetime       uint64
+	known, sampled bool
+	evidence       []report.Evidence
 }
+
+// recur reports whether the cgroup has reread its whole limit several times.
+func (r refaults) recur(m memcg.Group) bool { return r.lifetime/3 >= m.Limit.Bytes/memcg.PageSize }
 
 // refaultsOf reads workingset_refault_file and _anon, between the samples where
 // there are two. Kernels before 5.9 have one key for both.
@@ -135,6 +180,7 @@ func refaultsOf(c *facts.Pod, m memcg.Group) refaults {
 		if !ok {
 			continue
 		}
+		r.known, r.lifetime = true, saturated(r.lifetime, total)
 		pages, means := total, "pages read again after reclaim since the cgroup was created"
 		if grown, ok := grownStat(c, m, key); ok {
 			pages, means = grown, fmt.Sprintf("+%d during the sample: pages read again after reclaim", grown)

@@ -14,9 +14,6 @@ import (
 // are apart enough to be told apart.
 const littleApart = 0.05
 
-// anonMeans explains the key anon of memory.stat.
-const anonMeans = "heap and stacks; reported as container_memory_rss"
-
 // usage names the figures that different tools give for the same memory.
 type usage struct {
 	because    []report.Evidence
@@ -46,7 +43,7 @@ func usageOfGroup(c *facts.Pod, m memcg.Group) usage {
 		u.arithmetic = fmt.Sprintf("; working set (kubectl top) %d − %d = %d", m.Current, inactive, set)
 	}
 	if okAnon {
-		u.because = append(u.because, c.FileEvidence(m.Group.File("memory.stat"), "anon", fmt.Sprint(anon), anonMeans))
+		u.because = append(u.because, c.FileEvidence(m.Group.File("memory.stat"), "anon", fmt.Sprint(anon), memcg.AnonMeans))
 	}
 	return u
 }

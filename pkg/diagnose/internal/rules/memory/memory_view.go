@@ -1,15 +1,13 @@
 package memory
 
 import (
-	"errors"
 	"fmt"
-	"io/fs"
-	"math"
 
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memcg"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memsize"
 	"github.com/noderes/kubectl-noderes/pkg/kubeletstats"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -160,60 +158,12 @@ func pressureLine(p cgroup.Pressure, kind string) *cgroup.PressureLine {
 // most is the larger share: a file may lack a line.
 func (s stall) most() float64 { return max(s.some, s.full) }
 
-// swapRoom is how many bytes of the group's anonymous memory could still go to
-// swap. The pod's own group has no limit of swap; what is charged there is its
-// containers', so that theirs count.
-func swapRoom(c *facts.Pod, m memcg.Group) (room uint64, known bool) {
-	if !m.IsPod(c) {
-		return swapRoomOf(c.Node, m.Group)
-	}
-	for _, k := range c.Groups.Containers {
-		own, ok := swapRoomOf(c.Node, k.Group)
-		if !ok {
-			return 0, false
+// limitOfGroup raises the limit of a container's or the pod's cgroup.
+func limitOfGroup(c *facts.Pod, m memcg.Group, need memsize.Need) (report.Remedy, bool) {
+	for _, k := range c.Containers() {
+		if k.Name == m.Container {
+			return memsize.Raise(c, k, false, need)
 		}
-		room += min(own, math.MaxUint64-room)
 	}
-	if len(c.Groups.Containers) > 0 {
-		return room, true
-	}
-	if noSwap(c.Node) {
-		return 0, true
-	}
-	return swapRoomOf(c.Node, m.Group)
-}
-
-// noSwap says whether the kubelet gives no container any swap.
-func noSwap(n *facts.Node) bool {
-	return n.ConfigErr == nil && n.Config.MemorySwapBehavior != string(cgroup.LimitedSwap)
-}
-
-// swapRoomOf goes by the group's own limit and by what the node has free. A
-// kernel without swap accounting has no such limit, and its files are absent.
-func swapRoomOf(n *facts.Node, g cgroup.Group) (room uint64, known bool) {
-	info, infoErr := cgroup.ReadMeminfo(n.FS)
-	if total, ok := info["SwapTotal"]; infoErr == nil && ok && total == 0 {
-		return 0, true
-	}
-	limit, err := g.MemorySwapMax()
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
-		limit.Max = true
-	case err != nil:
-		return 0, noSwap(n)
-	case !limit.Max && limit.Bytes == 0:
-		return 0, true
-	}
-	if infoErr != nil {
-		return 0, false
-	}
-	free, ok := info["SwapFree"]
-	if !ok || limit.Max {
-		return free, ok
-	}
-	used, err := g.MemorySwapCurrent()
-	if err != nil {
-		return 0, false
-	}
-	return min(free, limit.Bytes-min(used, limit.Bytes)), true
+	return memsize.Raise(c, facts.Container{}, true, need)
 }

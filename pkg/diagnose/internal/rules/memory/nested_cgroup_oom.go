@@ -48,7 +48,7 @@ func nestedCgroupOOM(c *facts.Pod) []report.Finding {
 		}
 		f := report.NewFinding(report.NestedCgroupOOM, confidence, c.Subject(name),
 			fmt.Sprintf("%s in nested cgroup %q of container %s hit that cgroup's memory limit %s. The container's limit was not reached.", killsText(kills), path, name, size), because...)
-		f.Headline = nestedHeadline(kills, limit.Bytes)
+		f.Headline, f.Harm = nestedHeadline(kills, limit.Bytes), float64(kills)
 		f.Figures = []report.Figure{{Name: "cgroup", Text: path}}
 		f.Remedies = []report.Remedy{{
 			Summary: fmt.Sprintf("Raise the memory limit that the application sets on %q, or reduce memory usage in that cgroup.", path),

@@ -54,6 +54,8 @@ func userKillsFinding(n *facts.Node, killer kernlog.Killer, kills []facts.UserKi
 	}
 	f := report.NewFinding(report.SystemdOOMDKill, report.Proven, n.Subject(), fmt.Sprintf(
 		"%s killed processes on the node %s, most recently because of %s. It runs in user space and does not depend on a memory limit; pod status shows only exit code 137 or 143.", killer, check.Plural(len(kills), "time"), cause))
+	f.CapCause(provenIf(last.Cause != ""))
+	f.Harm = float64(len(kills))
 	f.Reason, f.State = killers[killer].reason, "lost processes"
 	f.Headline = fmt.Sprintf("%s by %s, not at a pod memory limit", check.Plural(len(kills), "kill"), killer)
 	text := userVictim(n, last)

@@ -161,6 +161,20 @@ func deaths(c *facts.Pod, v oomVerdict) (uint64, bool) {
 	return kills, true
 }
 
+// timesKilled is the best count of a container's OOM kills that any source has. A status shows only the last exit, so its restarts
+// stand in where that was a kill.
+func timesKilled(c *facts.Pod, v oomVerdict) uint64 {
+	if n, counted := deaths(c, v); counted {
+		return n
+	}
+	k := v.container
+	n := max(1, uint64(len(v.kills)), lostProcesses(c, k))
+	if end := k.End(); end != nil && end.Reason == facts.ReasonOOMKilled {
+		return max(n, endings(k))
+	}
+	return n
+}
+
 // endings counts how often a container ended.
 func endings(k facts.Container) uint64 {
 	if k.Status == nil {

@@ -42,7 +42,8 @@ func TestLasted(t *testing.T) {
 	}
 }
 
-// Containers that share a limit are each told how often they died, where the pod's kills
+// Containers that share a limit are each told how often they died, the most often first,
+// where the pod's kills
 // account for all of their ends; a container that outlived its processes' kills is told once.
 func TestKillsAreToldOnce(t *testing.T) {
 	headlines := func(b *bundletest.Bundle) string {
@@ -55,7 +56,7 @@ func TestKillsAreToldOnce(t *testing.T) {
 		return strings.Join(out, "; ")
 	}
 	shared := bundletest.PodLimitPod(t)
-	if got := headlines(shared); got != "hit the pod's 160Mi memory limit 14 times; hit the pod's 160Mi memory limit 15 times" {
+	if got := headlines(shared); got != "hit the pod's 160Mi memory limit 15 times; hit the pod's 160Mi memory limit 14 times" {
 		t.Error(got)
 	}
 	shared.Status("a").RestartCount++ // for another reason

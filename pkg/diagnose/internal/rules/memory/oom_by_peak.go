@@ -10,6 +10,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/exits"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/inuse"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memcg"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memsize"
 	"github.com/noderes/kubectl-noderes/pkg/kubeletstats"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -40,7 +41,7 @@ func peakBelowLimit(c *facts.Pod, k facts.Container) (report.Figure, report.Evid
 	if !ok || len(own) == 0 || float64(peak) >= nearLimit*float64(slices.Min(own)) {
 		return report.Figure{}, e, false
 	}
-	return report.Figure{Name: "peak", Text: ofSize(peak, slices.Min(own)) + ", so the container's limit is an unlikely cause"}, e, true
+	return report.Figure{Name: "peak", Text: memsize.PartOf(peak, slices.Min(own)) + ", so the container's limit is an unlikely cause"}, e, true
 }
 
 // endedAtPeak says whether SIGKILL ended a container of a pod that has met its limit, and nothing else tells of that end.

@@ -13,6 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/exits"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memsize"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -151,16 +152,7 @@ func fillFigure(c *facts.Pod, v oomVerdict) (report.Figure, bool) {
 		what += " now"
 	}
 	share := min(float64(largest)/float64(f.limit), 1)
-	return report.Figure{Name: "memory", Share: &share, Text: ofSize(largest, f.limit) + " is " + what}, true
-}
-
-// ofSize is "127.05 of 128Mi", or with both units where they differ.
-func ofSize(part, whole uint64) string {
-	a, b := check.Bytes(part), check.Bytes(whole)
-	if unit := strings.TrimLeft(b, "0123456789."); strings.TrimLeft(a, "0123456789.") == unit {
-		a = strings.TrimSuffix(a, unit)
-	}
-	return a + " of " + b
+	return report.Figure{Name: "memory", Share: &share, Text: memsize.PartOf(largest, f.limit) + " is " + what}, true
 }
 
 // killTimes are the last few kills, and how many came before them.

@@ -6,13 +6,13 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/api/resource"
 
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/cgroup/kernlog"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memcg"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memsize"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -47,7 +47,7 @@ func oomFinding(c *facts.Pod, v oomVerdict) (report.Finding, bool) {
 	}
 	e, k := oomOf(c), v.container
 	f := report.NewFinding(code, v.confidence, c.Subject(k.Name), "")
-	f.Reason = oomReason(c, v)
+	f.Reason, f.Harm = oomReason(c, v), float64(timesKilled(c, v))
 	what := "Container " + k.Name
 	if k.Name == "" {
 		what = "A container of the pod"
@@ -309,7 +309,7 @@ func requestHeld(c *facts.Pod, v oomVerdict) []report.Remedy {
 	if held < uint64(max(asked.Value(), 0)) || node == 0 || float64(held) < much*float64(node) || float64(held) > 0.9*float64(node) {
 		return nil
 	}
-	amount := resource.NewQuantity(int64(held+facts.WholeSteps-1)&^(facts.WholeSteps-1), resource.BinarySI)
+	amount := memsize.Quantity(memsize.RoundUp(held))
 	return []report.Remedy{c.Change(v.container.Name, fmt.Sprintf("Raise requests.memory from %s to cover the %s that the container used, so that it is scheduled on a node with enough memory.", asked, check.Bytes(held)),
 		corev1.ResourceList{corev1.ResourceMemory: *amount}, nil)}
 }

@@ -75,7 +75,7 @@ func oomLimitsFamily() bundletest.Family {
 			k.Image, k.Resources.Limits = "registry.example/nginx:1.29", corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("2"), corev1.ResourceMemory: k.Resources.Limits[corev1.ResourceMemory]}
 			end := b.Status(k.Name).LastTerminationState.Terminated
 			end.StartedAt = metav1.NewTime(end.FinishedAt.Add(-3 * time.Second))
-		}, Want: []string{"container-memory-limit-oom@app likely"}, Text: []string{`"reason":"WorkerPerCPU"`, "128 CPUs", `"argument":"worker_processes 2"`}},
+		}, Want: []string{"container-memory-limit-oom@app proven"}, Reason: reasonWorkerPerCPU, CauseConfidence: report.Likely, Text: []string{`"reason":"WorkerPerCPU"`, "128 CPUs", `"argument":"worker_processes 2"`}},
 		{Name: "the kernel log alone, the pod's cgroup named", On: bundletest.OOMPod, Edit: bundletest.InOrder(onlyLog("pod-6.12"), bundletest.WithEnd("app", "Error", 137)), Want: []string{container},
 			Text: []string{"the runtime missed the kill"}},
 		{Name: "the kernel log alone, the container's cgroup named", On: bundletest.OOMPod, Edit: onlyLog("container-6.1"), Want: []string{container}},

@@ -6,6 +6,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/inuse"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memcg"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memsize"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -30,6 +33,7 @@ func oomVictimChild(c *facts.Pod) []report.Finding {
 		f := report.NewFinding(report.OOMVictimChild, report.Proven, c.Subject(k.Name),
 			fmt.Sprintf("%s OOM-killed in container %s, which has kept running since %s (%s). The container status does not show the kill.",
 				was(kills), k.Name, check.UTC(k.Status.State.Running.StartedAt.Time), check.Plural(int64(k.Status.RestartCount), "restart")))
+		f.Harm = float64(kills)
 		f.Headline = fmt.Sprintf("the container keeps running without %s that the kernel killed", killsText(kills))
 		f.Because = append(eventsEvidence(c.Node, scope, false, "the running container's cgroup", "oom_kill", "oom_group_kill"),
 			c.PodField(k.Field("status")+".state.running.startedAt", check.UTC(k.Status.State.Running.StartedAt.Time), "the cgroup belongs to the running container"))
@@ -102,4 +106,27 @@ func was(n uint64) string {
 		return "1 process was"
 	}
 	return fmt.Sprintf("%d processes were", n)
+}
+
+// victimByCounter speaks of processes that were killed in a container which runs on, where no counter of cgroup v2 was read.
+func victimByCounter(c *facts.Pod, k facts.Container) (report.Finding, bool) {
+	if c.GroupsErr == nil {
+		return report.Finding{}, false
+	}
+	kills, counted := inuse.KillsIn(c, k)
+	if kills == 0 {
+		return report.Finding{}, false
+	}
+	f := report.NewFinding(report.OOMVictimChild, report.Likely, c.Subject(k.Name), fmt.Sprintf("%s OOM-killed in container %s, which has kept running since %s.",
+		was(kills), k.Name, check.UTC(k.Status.State.Running.StartedAt.Time)),
+		counted)
+	f.Harm = float64(kills)
+	f.Headline = killsText(kills) + " OOM-killed; the container is still running"
+	if own := memcg.OwnLimits(k); len(own) > 0 {
+		f.Headline = fmt.Sprintf("still running, but lost %s, most likely at its %s memory limit", killsText(kills), asWritten(c, k, own[0]))
+		if more, ok := memsize.Raise(c, k, false, memsize.Need{}); ok {
+			f.Remedies = []report.Remedy{more}
+		}
+	}
+	return f, true
 }

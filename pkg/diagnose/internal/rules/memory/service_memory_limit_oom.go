@@ -9,13 +9,12 @@ import (
 	"slices"
 	"strings"
 
-	"k8s.io/apimachinery/pkg/api/resource"
-
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/cgroup/kernlog"
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memsize"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -142,8 +141,8 @@ func (r enforced) raise(node string, limit uint64) report.Remedy {
 		Cautions: report.Warn(report.CautionSideEffect, "The node's allocatable memory shrinks by the same amount."),
 	}
 	if limit > 0 {
-		out.Summary = fmt.Sprintf("Set %s.memory to %s in the kubelet configuration and restart the kubelet. Demand above the current limit is unknown.", r.field, twice(limit))
-		out.Steps = change.KubeletConfig(node, change.Field(twice(limit), r.field, "memory"))
+		out.Summary = fmt.Sprintf("Set %s.memory to %s in the kubelet configuration and restart the kubelet. Demand above the current limit is unknown.", r.field, memsize.Quantity(2*min(limit, 1<<60)).String())
+		out.Steps = change.KubeletConfig(node, change.Field(memsize.Quantity(2*min(limit, 1<<60)).String(), r.field, "memory"))
 	}
 	return out
 }
@@ -176,10 +175,6 @@ func foreignContainer(group string) (id, tool string, ok bool) {
 		return "", "", false
 	}
 	return m[2], map[string]string{"docker": "docker", "libpod": "podman"}[m[1]], true
-}
-
-func twice(limit uint64) string {
-	return resource.NewQuantity(int64(min(limit, 1<<60)*2), resource.BinarySI).String()
 }
 
 // isOwnService says whether a kill at the limit of a cgroup outside of the pods can only be this node's: its configuration

@@ -148,6 +148,7 @@ func oomdFinding(c *facts.Pod, kill oomdKill) report.Finding {
 	f.Headline = fmt.Sprintf("killed by %s, not at a pod memory limit", kill.Killer)
 	if kill.Cause != "" {
 		f.Figures = append(f.Figures, report.FigureCause.Row(userKillCause(kill.Killer, kill.Cause)))
+		f.CapCause(report.Proven) // the killer logged it
 	}
 	if kill.Time.HasWall {
 		f.Figures = append(f.Figures, report.Figure{Name: "killed", Text: c.Clocks([]time.Time{kill.Time.Wall})})

@@ -199,7 +199,8 @@ func (c *Pod) killFinding(container string, kills []end, count int) report.Findi
 		share := min(last.anon.Value/last.size, 1)
 		f.Figures = append(f.Figures, report.Figure{Name: "memory", Share: &share, Text: check.Bytes(uint64(last.anon.Value)) + " anonymous"})
 	}
-	f.Remedies = c.moreMemory(container, last, count)
+	f.Harm = float64(count)
+	c.moreMemory(&f, container, last, count)
 	return f
 }
 
@@ -209,7 +210,7 @@ func (c *Pod) neverBegan(container string, last end, count int) report.Finding {
 	f := report.NewFinding(report.ContainerStartOOM, report.Likely, c.Subject(container), fmt.Sprintf(
 		"Container %s could not be started %s %s: memory that outlives the pod's containers filled the limit of %s, the last time %s.", container, check.Times(uint64(count)), c.since(), size, c.when(last.End)))
 	f.Headline = fmt.Sprintf("%s %s: the memory limit of %s was full", check.Plural(count, "failed start"), c.since(), size)
-	f.Because = c.killEvidence(container, last)
+	f.Because, f.Harm = c.killEvidence(container, last), float64(count)
 	f.Remedies = []report.Remedy{{
 		Summary: "Set the sizeLimit of emptyDir volumes with medium: Memory well below limits.memory, or raise that limit.",
 		Effect:  "Their data counts as the container's memory, and remains until the pod is deleted.",

@@ -2,6 +2,7 @@ package past
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -71,52 +72,50 @@ func (c *Pod) isReplica(pod types.NamespacedName) bool {
 	return pod == c.name || madeAlike(c.Object, pod.Name)
 }
 
-// moreMemory raises the limit to what healthy replicas need, or else by the same generous step as for a current kill. No limit cures a leak.
-func (c *Pod) moreMemory(container string, last end, count int) []report.Remedy {
+// moreMemory raises the limit to what healthy replicas need, or else by the same step as for a current kill. No limit cures a leak.
+func (c *Pod) moreMemory(f *report.Finding, container string, last end, count int) {
 	if last.limit == noLimitMet || last.size <= 0 {
-		return []report.Remedy{{
+		f.Remedies = []report.Remedy{{
 			Summary: "After the next kill, run this with --access=node. The kernel log and the pod's cgroup show which limit was hit.",
 		}}
+		return
 	}
-	if last.limit == ownLimit {
-		if r, ok := c.raised(container, corev1.ResourceMemory, last.size); ok {
-			return []report.Remedy{r}
-		}
+	if r, ok := c.raised(container, corev1.ResourceMemory, last.size); ok && last.limit == ownLimit {
+		f.Remedies = []report.Remedy{r}
+		return
 	}
 	n := c.need(container)
 	if n.perHour > 0 {
-		return []report.Remedy{{
+		f.CapCause(report.Likely)
+		f.Remedies = []report.Remedy{{
 			Summary: fmt.Sprintf("Find the memory leak: usage grew steadily by %s an hour, and will reach any limit.", check.Bytes(uint64(n.perHour))),
 			Effect:  "A higher limit only lengthens the time between kills. " + c.basis(n, count),
 		}}
+		return
 	}
-	size := memsize.StepOn(c.Pod, uint64(min(last.size, 1<<60)))
-	why := fmt.Sprintf("Raise limits.memory to %s. Demand is unknown after %s at %s, so run this again afterwards for the measured peak.",
-		memsize.Quantity(size), kills(count), check.Bytes(uint64(last.size)))
-	if n.replicas > 0 {
-		replicas := fmt.Sprintf("%s peaked at %s", facts.HealthyReplicas(n.replicas), check.Bytes(uint64(n.unkilled)))
-		if n.unkilled > last.size {
-			size = memsize.WithHeadroom(uint64(min(n.unkilled, 1<<60)))
-			why = fmt.Sprintf("Raise limits.memory to %s, 25%% more than its replicas need: %s.", memsize.Quantity(size), replicas)
-		} else {
-			why += " " + check.Sentence(replicas) + "."
-		}
+	replicas := memsize.Replicas{Count: n.replicas, Peak: uint64(min(n.unkilled, 1<<60))}
+	r, ok := c.raise(container, last.limit == podLimit, last.size, memsize.Need{Replicas: replicas})
+	if !ok {
+		r.Summary = "No change is needed: the container no longer has a memory limit."
 	}
-	var remedy report.Remedy
-	if last.limit == podLimit {
-		remedy = c.ChangePod(why, nil, corev1.ResourceList{corev1.ResourceMemory: *memsize.Quantity(size)})
-	} else {
-		var now corev1.ResourceRequirements
-		for _, k := range c.Containers() {
-			if k.Name == container {
-				now = k.Resources
-			}
-		}
-		want := memsize.Resources(now, size)
-		remedy = c.Change(container, why, want.Requests, want.Limits)
+	r.Effect = strings.TrimSpace(r.Effect + " " + c.basis(n, count))
+	f.Remedies = []report.Remedy{r}
+}
+
+// raise sizes a limit as for a current reading, unless it has been raised since the container reached it.
+func (c *Pod) raise(container string, podLevel bool, reached float64, need memsize.Need) (report.Remedy, bool) {
+	containers := c.Containers()
+	i := slices.IndexFunc(containers, func(k facts.Container) bool { return k.Name == container })
+	if i < 0 {
+		return report.Remedy{}, false
 	}
-	remedy.Effect = strings.TrimSpace(remedy.Effect + " " + c.basis(n, count))
-	return []report.Remedy{remedy}
+	if now := containers[i].Resources.Limits.Memory(); !podLevel && now.AsApproximateFloat64() >= 1.5*reached {
+		return report.Remedy{Summary: fmt.Sprintf("No change is needed if that is enough: limits.memory is now %s.", now)}, true
+	}
+	if r, ok := c.raised(container, corev1.ResourceMemory, reached); ok && !podLevel {
+		return r, true
+	}
+	return memsize.Raise(c.Pod, containers[i], podLevel, need)
 }
 
 // basis says what a limit is proposed by: how much of the time is known, of how many pods, and what they held.
@@ -144,11 +143,4 @@ func (c *Pod) basis(n need, count int) string {
 		text += fmt.Sprintf(" Page cache of up to %s does not count: the kernel reclaims it, unless it is a tmpfs volume.", check.Bytes(uint64(n.cache)))
 	}
 	return text
-}
-
-func kills(n int) string {
-	if n == 1 {
-		return "a kill"
-	}
-	return fmt.Sprintf("%d kills", n)
 }

@@ -55,6 +55,9 @@ func fixExhausted(c *facts.Pod, k facts.Container, said complaint, f *report.Fin
 	if a, ok := memsize.Exhausted(profile.Of(c, k), said.log, program.Reason(said.Reason)); ok {
 		f.Figures = slices.Insert(f.Figures, 1, report.FigureCause.Row(a.Cause))
 		f.Because, f.Arithmetic, f.Remedies = append(f.Because, a.Because...), a.Arithmetic, []report.Remedy{a.Remedy}
+		if f.CapCause(report.Proven); a.Assumed {
+			f.CapCause(report.Likely)
+		}
 		return
 	}
 	fix := said.Fix

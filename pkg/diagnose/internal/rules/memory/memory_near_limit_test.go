@@ -27,11 +27,11 @@ func kubeletMemoryFamily() bundletest.Family {
 		return fmt.Sprintf(`{"pods":[{"podRef":{"uid":"UID"},"containers":[{"name":"app","memory":{%s}}]}]}`, fields)
 	}
 	return bundletest.Family{Name: "memory by the kubelet's figures", Codes: []report.Code{report.MemoryNearLimit, report.OOMVictimChild}, Cases: []bundletest.RuleCase{
-		{Name: "heap near the limit", On: bundletest.ThrottledPod, Edit: kubeletOnly(stats, summary(`"workingSetBytes":134000000,"rssBytes":130000000`)), Want: []string{"memory-near-limit@app likely"}, Text: []string{"before an OOM kill"}},
+		{Name: "heap near the limit", On: bundletest.ThrottledPod, Edit: kubeletOnly(stats, summary(`"workingSetBytes":134000000,"rssBytes":130000000`)), Want: []string{"memory-near-limit@app likely"}, Reason: reasonGoIgnoresLimit, Edits: []string{"env[GOMEMLIMIT].value=104MiB"}},
 		{Name: "page cache near the limit", On: bundletest.ThrottledPod, Edit: kubeletOnly(stats, summary(`"workingSetBytes":134000000,"rssBytes":30000000`)), Want: nil},
-		{Name: "the working set alone", On: bundletest.ThrottledPod, Edit: kubeletOnly(stats, summary(`"workingSetBytes":134000000`)), Want: []string{"memory-near-limit@app possible"}, Text: []string{"including page cache"}},
+		{Name: "the working set alone", On: bundletest.ThrottledPod, Edit: kubeletOnly(stats, summary(`"workingSetBytes":134000000`)), Want: []string{"memory-near-limit@app possible"}, Reason: reasonGoIgnoresLimit, Edits: []string{"env[GOMEMLIMIT].value=104MiB"}},
 		{Name: "heap near the limit, by counters", On: bundletest.ThrottledPod, Edit: kubeletOnly(metrics, "container_memory_rss{id=\"PATH\"} 1.3e+08 1796022413135\n"), Want: []string{"memory-near-limit@app likely"}},
-		{Name: "processes killed, by counters", On: bundletest.ThrottledPod, Edit: kubeletOnly(metrics, "container_oom_events_total{id=\"PATH\"} 5 1796022413135\n"), Want: []string{"oom-victim-child@app likely"}, Text: []string{"5 processes"}},
+		{Name: "processes killed, by counters", On: bundletest.ThrottledPod, Edit: kubeletOnly(metrics, "container_oom_events_total{id=\"PATH\"} 5 1796022413135\n"), Want: []string{"oom-victim-child@app likely"}, Edits: []string{"limits.memory=512Mi"}},
 		{Name: "none killed, by counters", On: bundletest.ThrottledPod, Edit: kubeletOnly(metrics, "container_oom_events_total{id=\"PATH\"} 0 1796022413135\n"), Want: nil},
 	}}
 }

@@ -8,7 +8,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 )
 
 // TestSiblingsTellWhatIsNeeded: a killed container gets a quarter more than a healthy replica of it ever held, where that is above its
@@ -22,7 +21,7 @@ func TestSiblingsTellWhatIsNeeded(t *testing.T) {
 	}{
 		"more than the limit": {"314572800", "0", "peaked at 300Mi", "memory=384Mi"},
 		"less":                {"94371840", "0", "peaked at 90Mi", "memory=512Mi"},
-		"up to its own limit": {"314572800", "7", check.Sentence(neverSeen), "memory=512Mi"},
+		"up to its own limit": {"314572800", "7", "Demand is unknown", "memory=512Mi"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := bundletest.Recorded("smt2-k612/bundle", "shop", "oom")(t)
@@ -38,7 +37,7 @@ func TestSiblingsTellWhatIsNeeded(t *testing.T) {
 				if f.Code != "container-memory-limit-oom" {
 					continue
 				}
-				if r := f.Remedies[0]; !strings.Contains(r.Summary, c.summary) || !strings.Contains(r.Command, "--limits="+c.size) {
+				if r := f.Remedies[0]; !strings.Contains(r.Summary, c.summary) || !bundletest.HasChange(bundletest.Changes(r.Edits), "limits."+c.size) {
 					t.Errorf("got %q and %s, want %q and %s", r.Summary, r.Command, c.summary, c.size)
 				}
 				return

@@ -1,0 +1,136 @@
+package inuse
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memcg"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memsize"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// Memory is one measurement of a container's or a pod's memory, from cgroup files, the kubelet, the Metrics API or history.
+// Amounts are bytes, and 0 where the source does not have them.
+type Memory struct {
+	Total, Anon, Shared, Cache, Slab uint64
+	// Held is what counts toward an OOM kill, as closely as the source shows it.
+	Held  uint64
+	Basis Basis
+	// Swappable is the part of Held that still fits in swap.
+	Swappable uint64
+	// Limit is 0 if there is none.
+	Limit uint64
+	// Flat is set if usage was seen to have stopped growing.
+	Flat bool
+	// From and Until are the window of which this is the peak. They are zero for a current reading.
+	From, Until time.Time
+	// Most is the highest confidence that the source supports.
+	Most report.Confidence
+	// Because is the evidence for the amounts.
+	Because []report.Evidence
+
+	// heldBecause replaces Because as the evidence for Held, and arithmetic is its sum.
+	heldBecause, limitBecause []report.Evidence
+	arithmetic                string
+}
+
+// Basis is how Held relates to unreclaimable memory.
+type Basis int
+
+const (
+	NotMeasured Basis = iota
+	// Usage includes all page cache, which fills any limit.
+	Usage
+	// WorkingSet includes the active page cache.
+	WorkingSet
+	// Anonymous leaves out kernel memory, and tmpfs unless Shared has it.
+	Anonymous
+	// PartlyUnreclaimable is the sum of the keys of an incomplete memory.stat.
+	PartlyUnreclaimable
+	Unreclaimable
+)
+
+// Share is the part of the limit that swap cannot free, 0 without a limit.
+func (m Memory) Share() float64 {
+	if m.Limit == 0 {
+		return 0
+	}
+	return float64(m.Held-m.Swappable) / float64(m.Limit)
+}
+
+// NearLimit reports whether a little growth would cause an OOM kill. It is No only if the measurement excludes that.
+func (m Memory) NearLimit() facts.Answer {
+	reaches := func(bytes uint64) bool { return float64(bytes) >= memcg.NearLimitShare*float64(m.Limit) }
+	lowerBound := m.Basis == Anonymous || m.Basis == PartlyUnreclaimable
+	switch {
+	case m.Limit == 0 || m.Flat:
+		return facts.No
+	case m.Basis > Usage && reaches(m.Held-m.Swappable):
+		return facts.Yes
+	case m.Basis == NotMeasured, reaches(m.Held), lowerBound && (m.Total == 0 || reaches(m.Total)):
+		return facts.Unknown
+	}
+	return facts.No
+}
+
+// NeverHigher reports whether a peak is about the same as a usage, and left some of the limit free.
+func NeverHigher(peak, usage, limit uint64) bool { return peak <= min(usage+limit/50, limit/100*97) }
+
+// NearLimitFinding is the finding for a measurement that is near its limit, without a cause or a fix. who is "container app" or
+// "the pod's cgroup".
+func (m Memory) NearLimitFinding(subject report.Subject, who string) (report.Finding, bool) {
+	if m.NearLimit() != facts.Yes {
+		return report.Finding{}, false
+	}
+	held, share := m.Held-m.Swappable, min(m.Share(), 1)
+	left := check.Bytes(m.Limit - min(held, m.Limit))
+	kind, amount := "unreclaimable", check.BothBytes(held)
+	headline := left + " of memory remains before an OOM kill"
+	switch {
+	case m.Basis == PartlyUnreclaimable:
+		amount = "at least " + amount
+	case m.Basis == Anonymous && m.Shared > 0:
+		kind = "anonymous memory and tmpfs"
+	case m.Basis == Anonymous:
+		kind = "anonymous memory"
+	case m.Basis == WorkingSet:
+		kind, headline = "in use, possibly including page cache", "memory usage is close to the limit"
+	}
+	verb := "uses"
+	if !m.Until.IsZero() {
+		verb, headline = "peaked at", fmt.Sprintf("memory usage peaked at %s of the limit", check.Percent(share))
+	}
+	because := m.heldBecause
+	if because == nil {
+		because = m.Because
+	}
+	f := report.NewFinding(report.MemoryNearLimit, m.Most, subject, fmt.Sprintf("%s %s %s, %s of its limit of %s. That is %s.",
+		check.Sentence(who), verb, amount, check.Percent(share), check.BothBytes(m.Limit), kind))
+	f.Because = append(append(f.Because, m.limitBecause...), because...)
+	f.Headline, f.Harm = headline, share
+	f.Arithmetic = strings.TrimPrefix(fmt.Sprintf("%s; %d / %d = %s", m.arithmetic, held, m.Limit, check.Percent(m.Share())), "; ")
+	f.Figures = []report.Figure{{Name: "memory", Share: &share, Text: memsize.PartOf(held, m.Limit) + " is " + kind}}
+	return f, true
+}
+
+// take notes an amount with its source, unless no machine has so much.
+func (m *Memory) take(to *uint64, amount uint64, e report.Evidence) {
+	if amount > 0 && amount < 1<<60 {
+		*to, e.Value = amount, fmt.Sprint(amount)
+		m.Because = append(m.Because, e)
+	}
+}
+
+// estimated derives Held from the amounts of a source that does not show unreclaimable memory. total is the basis of Total.
+func (m Memory) estimated(total Basis) Memory {
+	switch {
+	case m.Anon > 0:
+		m.Held, m.Basis, m.Most = m.Anon+m.Shared, Anonymous, report.Likely
+	case m.Total > 0:
+		m.Held, m.Basis, m.Most = m.Total, total, report.Possible
+	}
+	return m
+}

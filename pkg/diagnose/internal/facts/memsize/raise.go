@@ -1,0 +1,109 @@
+package memsize
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// Need is what is known of the memory that a container needs. The zero value means that demand is unknown.
+type Need struct {
+	// Limit is the limit that would hold the demand, 0 if only a generous step can be tried.
+	Limit uint64
+	// Why is the reason for that value, or advice that goes with the step.
+	Why string
+	// Replicas is the peak of healthy replicas in the history. Those whose cgroups were read are added.
+	Replicas Replicas
+}
+
+// Replicas is the most that a container held in replicas that were never killed.
+type Replicas struct {
+	Count int
+	Peak  uint64
+}
+
+// Headroom is the need of a container that is near its limit but was not killed.
+func Headroom(limit uint64) Need {
+	return Need{Limit: max(limit/2*3, limit+facts.WholeSteps), Why: "that leaves headroom above the current usage."}
+}
+
+const demandUnknown = "demand is unknown, so run this again afterwards for the measured peak."
+
+// Raise is the fix that raises the memory limit of a container, or of its pod, together with the request, to no more than the node
+// has for pods. It is false where no limit is set.
+func Raise(c *facts.Pod, k facts.Container, podLevel bool, need Need) (report.Remedy, bool) {
+	shared := c.Object.Spec.Resources != nil && !c.Object.Spec.Resources.Limits.Memory().IsZero()
+	_, whose := c.LimitField(k.Name, corev1.ResourceMemory)
+	podLevel = shared && (podLevel || !facts.OfContainer(whose))
+	now, field := k.Resources, "limits.memory"
+	if podLevel {
+		now, field = *c.Object.Spec.Resources, "the pod-level limits.memory"
+	}
+	limit := Bytes(now.Limits)
+	if limit == 0 {
+		return report.Remedy{}, false
+	}
+	guess := need.Limit == 0
+	want := RoundUp(need.Limit)
+	if want <= limit {
+		want = StepOn(c, limit)
+	}
+	if replicas := healthyReplicas(c, k.Name, need.Replicas); guess && !podLevel && replicas.Count > 0 {
+		peaked := fmt.Sprintf("%s peaked at %s.", facts.HealthyReplicas(replicas.Count), check.Bytes(replicas.Peak))
+		if replicas.Peak > limit {
+			want, need.Why = WithHeadroom(replicas.Peak), peaked
+		} else { // this replica is not like them
+			need.Why = strings.TrimSuffix(cmp.Or(need.Why, demandUnknown), ".") + "; " + peaked
+		}
+	}
+	if node := Allocatable(c) &^ (facts.WholeSteps - 1); node > 0 && want > node {
+		const larger = "Reduce memory usage or use a larger node. The limit already covers"
+		switch want = node; {
+		case want <= limit:
+			return report.Remedy{Summary: fmt.Sprintf("%s all allocatable memory of %s.", larger, c.Node.Name)}, true
+		case want-limit < limit/5:
+			summary := fmt.Sprintf("%s almost all allocatable memory of %s.", larger, c.Node.Name)
+			if need.Why != "" {
+				summary += " " + check.Sentence(need.Why)
+			}
+			return report.Remedy{Summary: summary}, true
+		}
+		need.Why = cmp.Or(need.Why, "that is all of this node's allocatable memory, so the pod may need a larger node.")
+	}
+	amounts := Resources(now, want)
+	if t := c.Template(k.Name); t != nil && !podLevel {
+		// A guess is no better than the higher limit that someone has already chosen.
+		if chosen := Bytes(t.Resources.Limits); chosen >= want || guess && chosen >= limit/2*3 {
+			amounts = corev1.ResourceRequirements{Limits: corev1.ResourceList{corev1.ResourceMemory: *Quantity(min(want, chosen))}}
+		}
+	}
+	summary := fmt.Sprintf("Raise %s to %s. %s", field, amounts.Limits.Memory(), check.Sentence(cmp.Or(need.Why, demandUnknown)))
+	if podLevel {
+		return c.ChangePod(summary, amounts.Requests, amounts.Limits), true
+	}
+	return c.Change(k.Name, summary, amounts.Requests, amounts.Limits), true
+}
+
+// healthyReplicas adds the replicas whose cgroups were read. One that reached its limit is left out, as page cache fills any.
+func healthyReplicas(c *facts.Pod, container string, stored Replicas) Replicas {
+	var read Replicas
+	for _, s := range c.Siblings(container) {
+		for _, g := range s.Groups.Containers {
+			if g.Name != container {
+				continue
+			}
+			peak, err := g.Group.MemoryPeak()
+			events, errEvents := g.Group.MemoryEvents()
+			if reached, ok := events.Max(); err == nil && errEvents == nil && ok && reached == 0 {
+				read = Replicas{read.Count + 1, max(read.Peak, peak)}
+			}
+		}
+	}
+	return Replicas{max(read.Count, stored.Count), max(read.Peak, stored.Peak)} // both sources may have the same pods
+}

@@ -1,0 +1,35 @@
+package past
+
+import (
+	"slices"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/inuse"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memsize"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// nearMemoryLimit reports containers that came close to an OOM kill. A current reading or a kill says more, and takes precedence.
+func nearMemoryLimit(c *Pod) []report.Finding {
+	var out []report.Finding
+	for _, k := range c.Containers() {
+		_, measuredNow := inuse.MemoryOf(c.Pod, k)
+		if !c.Over() && (measuredNow || k.End() != nil && k.End().Reason == facts.ReasonOOMKilled) {
+			continue
+		}
+		peak, last := inuse.StoredMemory(c.Pod, k, c.History)
+		f, near := peak.NearLimitFinding(c.Subject(k.Name), "container "+k.Name)
+		if !near || slices.ContainsFunc(c.ends(k.Name), func(e end) bool { return e.oom }) {
+			continue
+		}
+		f.Headline += " " + c.since()
+		if last.NearLimit() != facts.Yes {
+			f.Severity, f.Past = report.Info, true
+		}
+		if r, ok := c.raise(k.Name, false, float64(peak.Limit), memsize.Headroom(peak.Limit)); ok {
+			f.Remedies = []report.Remedy{r}
+		}
+		out = append(out, f)
+	}
+	return out
+}
