@@ -45,8 +45,8 @@ func (c *Pod) Configure(summary string, want change.Resources) report.Remedy {
 
 // Template returns a container as the pod's workload would create it now, nil if the workload was not read.
 func (c *Pod) Template(container string) *corev1.Container {
-	if o := ownerOf(c); o != nil && o.template != nil {
-		return containerIn(o.template, container)
+	if o := workloadOf(c); o != nil && o.spec != nil {
+		return containerIn(o.spec, container)
 	}
 	return nil
 }
@@ -210,7 +210,7 @@ func (in intent) plan() plan {
 	if controller == nil {
 		return in.barePod()
 	}
-	o := ownerOf(c)
+	o := workloadOf(c)
 	if o == nil {
 		return plan{summary: in.setIn(c.foreignOwner(controller)), unchecked: unknownOwner(controller)}
 	}

@@ -141,11 +141,11 @@ func inNamespace[T any, P interface {
 func (c *Pod) resultOf(p plan, ranges []corev1.LimitRange) *corev1.Pod {
 	pod := &corev1.Pod{ObjectMeta: c.Object.ObjectMeta, Spec: *c.Object.Spec.DeepCopy()}
 	pod.UID += "-new"
-	o := ownerOf(c)
-	fromOwner := (p.delivery == fromTemplate || p.delivery == byRollout) && o != nil && o.template != nil
+	o := workloadOf(c)
+	fromOwner := (p.delivery == fromTemplate || p.delivery == byRollout) && o != nil && o.spec != nil
 	if fromOwner {
-		pod.Spec.Resources = o.template.Resources.DeepCopy()
-		for _, k := range slices.Concat(o.template.InitContainers, o.template.Containers) {
+		pod.Spec.Resources = o.spec.Resources.DeepCopy()
+		for _, k := range slices.Concat(o.spec.InitContainers, o.spec.Containers) {
 			if r := resourcesIn(&pod.Spec, k.Name); r != nil {
 				*r = *k.Resources.DeepCopy()
 			}
@@ -172,7 +172,7 @@ func (c *Pod) replacement(p plan, result *corev1.Pod) policy.Replacement {
 	r := policy.Replacement{Old: old, New: result, Created: 1, InPlace: p.delivery == inPlace}
 	switch {
 	case p.delivery == byRollout:
-		if r.Created, r.Removed, r.Surge = ownerOf(c).counts(); r.Surge {
+		if r.Created, r.Removed, r.Surge = workloadOf(c).counts(); r.Surge {
 			r.Removed--
 		}
 	case p.delivery == asCopy:

@@ -15,7 +15,7 @@ import (
 
 // schedule checks that the nodes that were read take the new pods.
 func (v *verdict) schedule(surge bool) {
-	c, o := v.intent.pod, ownerOf(v.intent.pod)
+	c, o := v.intent.pod, workloadOf(v.intent.pod)
 	perNode := o != nil && o.Kind == "DaemonSet"
 	bound := v.plan.delivery == inPlace || v.plan.node != "" || c.NamedNode() != ""
 	pinned := c.Node.Name != "" && (bound || perNode || v.result.Spec.NodeSelector[corev1.LabelHostname] != "")

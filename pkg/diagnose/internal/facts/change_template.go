@@ -17,15 +17,15 @@ import (
 )
 
 // template plans a change of the pod template of a workload.
-func (in intent) template(o *owner) plan {
+func (in intent) template(o *Workload) plan {
 	c := in.pod
-	if o.template == nil {
+	if o.spec == nil {
 		if newer := in.newerReplica(); newer != "" {
 			return c.leftOver(fmt.Sprintf("%s already has the fix, as pod %s shows.", o.title(), newer))
 		}
 		return in.editTemplate(o, change.SetResources(o.Object, in.want))
 	}
-	if in.want.OfContainer() && resourcesIn(o.template, in.want.Container) == nil {
+	if in.want.OfContainer() && resourcesIn(o.spec, in.want.Container) == nil {
 		return plan{summary: in.setIn(fmt.Sprintf("the configuration of the admission webhook that adds container %s, which is not in the template of %s", in.want.Container, o.title())),
 			unchecked: notChecked(EditDoesNotApply, "The template of %s has no container %s.", o.title(), in.want.Container)}
 	}
@@ -41,13 +41,13 @@ func (in intent) template(o *owner) plan {
 }
 
 // editTemplate adds to an edit of the template what brings it to the pod, or says where to make it if a command would be undone.
-func (in intent) editTemplate(o *owner, edit change.Steps) plan {
+func (in intent) editTemplate(o *Workload, edit change.Steps) plan {
 	next := in.pod.rollout(o)
 	p := plan{summary: sentences(in.summary, next.why), cautions: next.cautions, steps: edit.Then(next.steps), delivery: byRollout, applies: in.want}
 	if where := in.pod.source(o); where != "" {
 		p.summary, p.steps = sentences(in.setIn(where), next.byHand), edit.Manual()
 	}
-	if o.template == nil {
+	if o.spec == nil {
 		p.unchecked = notChecked(OwnerUnreadable, "%s was not read, so its template and update strategy are not known.", o.title())
 		if o.Kind == "CronJob" { // only the Job's name says that there is one
 			p.summary, p.steps = in.setIn(o.title()+", which by its name created the Job"), edit.Manual()
@@ -58,7 +58,7 @@ func (in intent) editTemplate(o *owner, edit change.Steps) plan {
 
 // against splits the change into what the template lacks, and what it has already. A value that goes further in the
 // direction of the change counts as there, so that a fix never takes back an earlier one.
-func (in intent) against(o *owner) (missing change.Resources, has []string) {
+func (in intent) against(o *Workload) (missing change.Resources, has []string) {
 	c := in.pod
 	split := func(want, now, template corev1.ResourceList, kind string) corev1.ResourceList {
 		lacks := corev1.ResourceList{}
@@ -88,21 +88,21 @@ func (in intent) against(o *owner) (missing change.Resources, has []string) {
 		return corev1.ResourceRequirements{Requests: split(want.Requests, now.Requests, requests, "request"), Limits: split(want.Limits, now.Limits, template.Limits, "limit")}
 	}
 	missing = in.want
-	missing.Pod = both(in.want.Pod, podLevel(&c.Object.Spec), podLevel(o.template))
+	missing.Pod = both(in.want.Pod, podLevel(&c.Object.Spec), podLevel(o.spec))
 	if in.want.OfContainer() {
-		missing.Own = both(in.want.Own, *resourcesIn(&c.Object.Spec, in.want.Container), *resourcesIn(o.template, in.want.Container))
+		missing.Own = both(in.want.Own, *resourcesIn(&c.Object.Spec, in.want.Container), *resourcesIn(o.spec, in.want.Container))
 		missing.Env = slices.DeleteFunc(slices.Clone(in.want.Env), func(e corev1.EnvVar) bool {
-			set := slices.Contains(containerIn(o.template, in.want.Container).Env, e)
+			set := slices.Contains(containerIn(o.spec, in.want.Container).Env, e)
 			if set {
 				has = append(has, e.Name+"="+change.Quote(e.Value))
 			}
 			return set
 		})
-		if k := containerIn(o.template, in.want.Container); in.want.OfProbes() && StartAllowance(k) >= StartAllowance(&corev1.Container{StartupProbe: in.want.StartupProbe, LivenessProbe: in.want.LivenessProbe}) {
+		if k := containerIn(o.spec, in.want.Container); in.want.OfProbes() && StartAllowance(k) >= StartAllowance(&corev1.Container{StartupProbe: in.want.StartupProbe, LivenessProbe: in.want.LivenessProbe}) {
 			missing.StartupProbe, missing.LivenessProbe, has = nil, nil, append(has, "probes that allow "+check.Lasted(StartAllowance(k))+" to start")
 		}
 	}
-	for _, v := range o.template.Volumes {
+	for _, v := range o.spec.Volumes {
 		switch {
 		case v.Name != in.want.Volume || v.EmptyDir == nil:
 		case in.want.OnDisk:
@@ -117,7 +117,7 @@ func (in intent) against(o *owner) (missing change.Resources, has []string) {
 }
 
 // alreadyIn explains why a template that has the fix has not reached the pod.
-func (in intent) alreadyIn(o *owner, has []string) plan {
+func (in intent) alreadyIn(o *Workload, has []string) plan {
 	c := in.pod
 	if in.sameAsPod() {
 		return intent{pod: c, summary: in.summary, newPod: true}.unchanged()
@@ -160,21 +160,21 @@ const (
 	outdated
 )
 
-func (c *Pod) revision(o *owner) revisionState { return c.revisionOf(c.Object, o) }
+func (c *Pod) revision(o *Workload) revisionState { return c.revisionOf(c.Object, o) }
 
-func (c *Pod) revisionOf(pod *corev1.Pod, o *owner) revisionState {
+func (c *Pod) revisionOf(pod *corev1.Pod, o *Workload) revisionState {
 	var its, newest string
 	switch {
 	case o.statefulSet != nil && o.statefulSet.Status.ObservedGeneration >= o.statefulSet.Generation:
 		its, newest = pod.Labels[appsv1.StatefulSetRevisionLabel], o.statefulSet.Status.UpdateRevision
 	case o.daemonSet != nil:
 		its, newest = pod.Labels["pod-template-generation"], o.daemonSet.Annotations[appsv1.DeprecatedTemplateGeneration]
-	case o.deployment != nil && o.template != nil:
+	case o.deployment != nil && o.spec != nil:
 		set := named(c.Snap.ReplicaSets, pod.Namespace, metav1.GetControllerOfNoCopy(pod).Name)
 		if set == nil || len(set.Spec.Template.Spec.Containers) == 0 {
 			return unknownRevision
 		}
-		if equality.Semantic.DeepEqual(&set.Spec.Template.Spec, o.template) {
+		if equality.Semantic.DeepEqual(&set.Spec.Template.Spec, o.spec) {
 			return current
 		}
 		return outdated

@@ -59,7 +59,7 @@ func (c *Pod) injected(container string) (injector, bool) {
 
 // injectedBy plans a change of an injected container where its resources come from. The annotations name
 // all of them: Istio drops the mesh's defaults as soon as there is one.
-func (in intent) injectedBy(by injector, o *owner) plan {
+func (in intent) injectedBy(by injector, o *Workload) plan {
 	if by.where != "" {
 		return plan{summary: in.setIn(by.where), delivery: fromPodSpec, applies: in.want}
 	}

@@ -125,7 +125,7 @@ func copyName(name string, taken func(string) bool) string {
 }
 
 // job plans a change of a Job, whose template is immutable.
-func (in intent) job(o *owner) plan {
+func (in intent) job(o *Workload) plan {
 	c := in.pod
 	edit := change.SetResources(o.Object, in.want).Manual()
 	if where := c.source(o); where != "" {
@@ -139,7 +139,7 @@ func (in intent) job(o *owner) plan {
 	failed := o.job != nil && slices.ContainsFunc(o.job.Status.Conditions, func(c batchv1.JobCondition) bool {
 		return c.Type == batchv1.JobFailed && c.Status == corev1.ConditionTrue
 	})
-	if !failed || o.template == nil || ptr.Deref(o.job.Spec.ManualSelector, false) {
+	if !failed || o.spec == nil || ptr.Deref(o.job.Spec.ManualSelector, false) {
 		return plan{summary: in.setIn("a new Job: the template of this one is immutable"), steps: edit, delivery: fromTemplate, applies: in.want}
 	}
 	// The API server generates the selector and these labels, and rejects those of another Job.

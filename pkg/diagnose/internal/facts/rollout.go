@@ -24,7 +24,7 @@ type followUp struct {
 	cautions    report.Cautions
 }
 
-func (c *Pod) rollout(o *owner) followUp {
+func (c *Pod) rollout(o *Workload) followUp {
 	switch {
 	case o.Kind == "CronJob":
 		return followUp{why: "The next Job of " + o.title() + " gets the change."}
@@ -58,7 +58,7 @@ func deleting(why string, pods ...*corev1.Pod) followUp {
 	return f
 }
 
-func (c *Pod) statefulSetRollout(o *owner) followUp {
+func (c *Pod) statefulSetRollout(o *Workload) followUp {
 	set := o.statefulSet
 	if set == nil {
 		set = &appsv1.StatefulSet{}
@@ -98,7 +98,7 @@ func (c *Pod) statefulSetRollout(o *owner) followUp {
 
 // blocking are the pods of a StatefulSet that are not ready, from an index on: each of them stops the rollout, and with
 // OrderedReady the creation of the pods above it. With always, this pod is among them even if it is ready.
-func (c *Pod) blocking(o *owner, from int32, always bool) []*corev1.Pod {
+func (c *Pod) blocking(o *Workload, from int32, always bool) []*corev1.Pod {
 	var out []*corev1.Pod
 	for _, p := range replicas(c) {
 		if p == c.Object && (always || !podReady(p)) || !podReady(p) && (from == 0 || indexIn(o.statefulSet, p) >= from) && p.DeletionTimestamp == nil {
@@ -125,7 +125,7 @@ func indexIn(set *appsv1.StatefulSet, pod *corev1.Pod) int32 {
 }
 
 // stalled says why a rollout that needs no help has not replaced the pod, and where to look.
-func (c *Pod) stalled(o *owner) (string, change.Steps) {
+func (c *Pod) stalled(o *Workload) (string, change.Steps) {
 	if o.deployment != nil {
 		for _, cond := range o.deployment.Status.Conditions {
 			if cond.Type == appsv1.DeploymentReplicaFailure && cond.Status == corev1.ConditionTrue {
@@ -142,7 +142,7 @@ func (c *Pod) stalled(o *owner) (string, change.Steps) {
 // unchanged plans to recreate the pod as it is.
 func (in intent) unchanged() plan {
 	c := in.pod
-	switch o := ownerOf(c); {
+	switch o := workloadOf(c); {
 	case IsStatic(c.Object):
 		return plan{summary: sentences(in.summary, MoveManifest(c.Object))}
 	case isBare(c.Object):
@@ -155,7 +155,7 @@ func (in intent) unchanged() plan {
 }
 
 // counts are how many pods a rollout creates and how many old ones exist. With surge, each old pod stays until a new one is ready.
-func (o *owner) counts() (created, old int, surge bool) {
+func (o *Workload) counts() (created, old int, surge bool) {
 	var wanted, present int32 = 1, 0
 	resolved := func(v *intstr.IntOrString, fallback intstr.IntOrString, roundUp bool) int {
 		n, _ := intstr.GetScaledValueFromIntOrPercent(intstr.ValueOrDefault(v, fallback), int(wanted), roundUp)

@@ -1,10 +1,6 @@
 package plan
 
 import (
-	"fmt"
-
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
@@ -106,28 +102,4 @@ func appendNew(fixes []*fix, f *fix) []*fix {
 		}
 	}
 	return append(fixes, f)
-}
-
-// managedBy warns of a tool that would undo a change made with kubectl.
-func managedBy(target string, m *metav1.ObjectMeta) report.Cautions {
-	has := func(keys ...string) bool {
-		for _, key := range keys {
-			if m.Labels[key] != "" || m.Annotations[key] != "" {
-				return true
-			}
-		}
-		return false
-	}
-	var tool string
-	switch {
-	case has("argocd.argoproj.io/instance", "argocd.argoproj.io/tracking-id"):
-		tool = "Argo CD"
-	case has("helm.toolkit.fluxcd.io/name", "kustomize.toolkit.fluxcd.io/name"):
-		tool = "Flux"
-	case has("meta.helm.sh/release-name", "helm.sh/chart"):
-		tool = "Helm"
-	default:
-		return nil
-	}
-	return report.Warn(report.CautionReverted, fmt.Sprintf("%s manages %s and would undo a change made with kubectl. Make it in the source.", tool, target))
 }

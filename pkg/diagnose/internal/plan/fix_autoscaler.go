@@ -97,14 +97,14 @@ func (x *fixer) createPDB(pod *corev1.Pod) *fix {
 	ref, ok := x.replicated(pod)
 	name := workloadName(ref)
 	of := x.workloads[name]
-	if !ok || of == nil || of.selector == nil || len(of.selector.MatchLabels) == 0 || len(of.selector.MatchExpressions) > 0 {
+	if !ok || of == nil || of.Selector == nil || len(of.Selector.MatchLabels) == 0 || len(of.Selector.MatchExpressions) > 0 {
 		return nil
 	}
 	return x.once("create", name, func() *fix {
 		o := change.PodDisruptionBudget(ref.Namespace, ref.Name)
 		pdb := map[string]any{"apiVersion": o.APIVersion, "kind": o.Kind, "metadata": map[string]string{"namespace": o.Namespace, "name": o.Name},
-			"spec": map[string]any{"maxUnavailable": 1, "selector": of.selector}}
-		steps := change.Kubectl(change.Modifies, o.Namespace, "create", "poddisruptionbudget", o.Name, "--selector="+labels.FormatLabels(of.selector.MatchLabels), "--max-unavailable=1").
+			"spec": map[string]any{"maxUnavailable": 1, "selector": of.Selector}}
+		steps := change.Kubectl(change.Modifies, o.Namespace, "create", "poddisruptionbudget", o.Name, "--selector="+labels.FormatLabels(of.Selector.MatchLabels), "--max-unavailable=1").
 			Making(change.Modifies, change.Creation(o, pdb))
 		f := &fix{target: name, action: "create a PDB", risk: report.WeakerPDB, steps: func(*world) change.Steps { return steps }}
 		if len(x.podsOf[name]) == 1 {
@@ -123,21 +123,21 @@ func (x *fixer) raiseThreshold() *fix {
 	return x.once("setting", "threshold", func() *fix {
 		for _, name := range slices.Sorted(maps.Keys(x.workloads)) {
 			of := x.workloads[name]
-			i, is := autoscaler.IsController(of.template.Labels, of.template.Spec.Containers)
-			if !is || of.ref.Kind.Kind != workload.Deployment.Kind || facts.WrittenBy(of.ObjectMeta) != nil {
+			i, is := autoscaler.IsController(of.Template.Labels, of.Template.Spec.Containers)
+			if !is || of.Kind != workload.Deployment.Kind || facts.WrittenBy(of.Meta) != nil {
 				continue
 			}
-			field, words := "args", of.template.Spec.Containers[i].Args
+			field, words := "args", of.Template.Spec.Containers[i].Args
 			if len(words) == 0 {
-				field, words = "command", of.template.Spec.Containers[i].Command
+				field, words = "command", of.Template.Spec.Containers[i].Command
 			}
 			if len(words) == 0 || !strings.HasPrefix(words[len(words)-1], "--") { // a script, perhaps
 				continue
 			}
-			steps := change.JSONPatch(objectOf(of.ref), change.Op{Op: "add", Path: fmt.Sprintf("/spec/template/spec/containers/%d/%s/-", i, field),
+			steps := change.JSONPatch(of.Object, change.Op{Op: "add", Path: fmt.Sprintf("/spec/template/spec/containers/%d/%s/-", i, field),
 				Value: fmt.Sprintf("--%s=%v", autoscaler.FlagUtilization, raisedThreshold)})
 			return &fix{target: "Cluster Autoscaler", action: fmt.Sprint("utilization threshold ", raisedThreshold), risk: report.ClusterSetting,
-				cautions: managedBy("Cluster Autoscaler", of.ObjectMeta).Warn(report.CautionPrecondition, "A threshold that a node group has at the cloud provider overrides the flag."),
+				cautions: facts.ManagerOf(of.Meta, nil).Warning("Cluster Autoscaler").Warn(report.CautionPrecondition, "A threshold that a node group has at the cloud provider overrides the flag."),
 				steps:    func(*world) change.Steps { return steps },
 				setting: func(k *placement.Known) {
 					k.Groups = slices.Clone(k.Groups)

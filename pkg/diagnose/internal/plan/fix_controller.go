@@ -7,6 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -45,6 +46,6 @@ func (x *fixer) setVariable(name, flag, value, action, sideEffect string, effect
 	}
 	steps := change.StrategicPatch(change.Object{APIVersion: "apps/v1", Kind: "Deployment", Namespace: d.Namespace, Name: d.Name},
 		change.Field([]any{map[string]any{"name": container.Name, "env": []corev1.EnvVar{{Name: name, Value: value}}}}, "spec", "template", "spec", "containers"))
-	return &fix{target: "Karpenter", action: action, risk: report.ClusterSetting, cautions: managedBy("Karpenter", &d.ObjectMeta).Warn(report.CautionSideEffect, sideEffect),
+	return &fix{target: "Karpenter", action: action, risk: report.ClusterSetting, cautions: facts.ManagerOf(&d.ObjectMeta, nil).Warning("Karpenter").Warn(report.CautionSideEffect, sideEffect),
 		steps: func(*world) change.Steps { return steps }, setting: effect}
 }

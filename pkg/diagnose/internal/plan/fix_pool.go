@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/budget"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -17,7 +18,7 @@ import (
 
 func poolFix(pool *karpenter.NodePool, action string, steps func(*world) change.Steps) *fix {
 	target := "NodePool " + pool.Name
-	return &fix{target: target, action: action, risk: report.PodsMove, cautions: managedBy(target, &pool.ObjectMeta), steps: steps}
+	return &fix{target: target, action: action, risk: report.PodsMove, cautions: facts.ManagerOf(&pool.ObjectMeta, nil).Warning(target), steps: steps}
 }
 
 func setting(pool *karpenter.NodePool, value any, path ...string) func(*world) change.Steps {

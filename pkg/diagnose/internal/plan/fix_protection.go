@@ -8,6 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
@@ -26,7 +27,7 @@ func (x *fixer) replicated(pod *corev1.Pod) (workload.Ref, bool) {
 		return ref, false
 	}
 	o := x.workloads[workloadName(ref)]
-	return ref, o == nil || facts.WrittenBy(o.ObjectMeta) == nil // one that was not read is taken for no operator's
+	return ref, o == nil || facts.WrittenBy(o.Meta) == nil // one that was not read is taken for no operator's
 }
 
 func (x *fixer) unprotectNode(n *disruption.Node) *fix {
@@ -69,17 +70,17 @@ func (x *fixer) annotate(pod *corev1.Pod, key, value, action string, cautions re
 		if value != "" {
 			inTemplate = value
 		}
-		steps := change.AnnotatePods(ref.Namespace, names, key, value).Then(change.MergePatch(objectOf(ref), change.Field(inTemplate, "spec", "template", "metadata", "annotations", key)))
-		meta := &pod.ObjectMeta
+		steps := change.AnnotatePods(ref.Namespace, names, key, value).Then(change.MergePatch(facts.ObjectOf(ref), change.Field(inTemplate, "spec", "template", "metadata", "annotations", key)))
+		var meta *metav1.ObjectMeta
 		if o := x.workloads[name]; o != nil {
-			meta = o.ObjectMeta
+			meta = o.Meta
 		}
 		effect := report.Warn(report.CautionRestart, "Restarts "+name+".")
 		if ref.Kind.Kind == workload.ReplicaSet.Kind { // which does not roll out
 			effect = report.Warn(report.CautionRestart, "Allows evicting "+name+".")
 		}
 		return &fix{target: name, action: action, risk: report.Protection, steps: func(*world) change.Steps { return steps },
-			cautions: effect.And(cautions).And(managedBy(name, meta))}
+			cautions: effect.And(cautions).And(facts.ManagerOf(meta, pod).Warning(name))}
 	})
 }
 
@@ -125,7 +126,7 @@ func (x *fixer) relaxPDB(name types.NamespacedName) *fix {
 			return nil
 		}
 		target := "PDB " + name.String()
-		f := &fix{target: target, action: "maxUnavailable 1", risk: report.WeakerPDB, cautions: managedBy(target, &pdb.ObjectMeta), steps: func(*world) change.Steps {
+		f := &fix{target: target, action: "maxUnavailable 1", risk: report.WeakerPDB, cautions: facts.ManagerOf(&pdb.ObjectMeta, nil).Warning(target), steps: func(*world) change.Steps {
 			return change.MergePatch(change.PodDisruptionBudget(name.Namespace, name.Name), change.Field(map[string]any{"maxUnavailable": 1, "minAvailable": nil}, "spec"))
 		}}
 		if len(pods) == 1 {
@@ -155,7 +156,7 @@ func (x *fixer) dropDuplicatePDBs(names []types.NamespacedName) *fix {
 		var cautions report.Cautions
 		for _, pdb := range all[1:] {
 			steps = steps.Then(change.Delete(change.PodDisruptionBudget(pdb.Namespace, pdb.Name)))
-			dropped, cautions = append(dropped, pdb.Name), cautions.And(managedBy("PDB "+pdb.Namespace+"/"+pdb.Name, &pdb.ObjectMeta))
+			dropped, cautions = append(dropped, pdb.Name), cautions.And(facts.ManagerOf(&pdb.ObjectMeta, nil).Warning("PDB "+pdb.Namespace+"/"+pdb.Name))
 		}
 		target := "PDB " + all[0].Namespace + "/" + strings.Join(dropped, ",")
 		return &fix{target: target, action: "delete the duplicate", risk: report.WeakerPDB, steps: func(*world) change.Steps { return steps },

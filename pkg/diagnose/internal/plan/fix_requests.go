@@ -20,6 +20,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/kubeletstats"
 	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
 // One sample does not show the peaks, so a request is lowered only if it is far above the busiest replica, and never all the way.
@@ -72,18 +73,18 @@ func (s *search) findOversized() {
 }
 
 // lowerRequests is nil where there is nothing to lower, or where the template does not decide the requests.
-func (s *search) lowerRequests(of *owner, nodes map[string]*disruption.Node) *oversized {
-	name := workloadName(of.ref)
+func (s *search) lowerRequests(of *facts.Workload, nodes map[string]*disruption.Node) *oversized {
+	name := of.String()
 	pods := s.podsOf[name]
-	if !of.rollsOut || facts.WrittenBy(of.ObjectMeta) != nil || of.template.Spec.Resources != nil || len(pods) == 0 || slices.ContainsFunc(pods, s.unsettled) {
+	if of.Kind == workload.DaemonSet.Kind || !of.ReplacesAllPods() || facts.WrittenBy(of.Meta) != nil || of.Template.Spec.Resources != nil || len(pods) == 0 || slices.ContainsFunc(pods, s.unsettled) {
 		return nil
 	}
-	o := &oversized{object: objectOf(of.ref), on: map[string]*disruption.Node{}}
+	o := &oversized{object: of.Object, on: map[string]*disruption.Node{}}
 	var steps change.Steps
 	var lowered []string
 	freed := map[corev1.ResourceName]float64{}
-	for i := range of.template.Spec.Containers {
-		c, requests := &of.template.Spec.Containers[i], corev1.ResourceList{}
+	for i := range of.Template.Spec.Containers {
+		c, requests := &of.Template.Spec.Containers[i], corev1.ResourceList{}
 		for _, r := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory} {
 			if to, used, ok := s.usage.lower(of, pods, c, r); ok {
 				from := c.Resources.Requests[r]
@@ -107,9 +108,9 @@ func (s *search) lowerRequests(of *owner, nodes map[string]*disruption.Node) *ov
 	if s.usage.targetsErr != nil {
 		cautions = cautions.Warn(report.CautionSideEffect, "HPAs were not read; one with a utilization target would add replicas.")
 	}
-	o.fix = &fix{target: name, action: "lower requests", risk: report.LowerRequests, cautions: cautions.And(managedBy(name, of.ObjectMeta)),
+	o.fix = &fix{target: name, action: "lower requests", risk: report.LowerRequests, cautions: cautions.And(facts.ManagerOf(of.Meta, pods[0]).Warning(name)),
 		steps: func(*world) change.Steps { return steps }}
-	if of.interrupts {
+	if of.RolloutCausesDowntime() {
 		o.fix.risk = report.Downtime
 	}
 	return o
@@ -138,10 +139,10 @@ func (s *search) unsettled(pod *corev1.Pod) bool {
 
 // lower is the new request of a container, and the most that a replica uses. A request that equals its limit stays: it may be
 // what makes the pod Guaranteed.
-func (u *usage) lower(of *owner, pods []*corev1.Pod, c *corev1.Container, r corev1.ResourceName) (to, used resource.Quantity, ok bool) {
+func (u *usage) lower(of *facts.Workload, pods []*corev1.Pod, c *corev1.Container, r corev1.ResourceName) (to, used resource.Quantity, ok bool) {
 	request := c.Resources.Requests[r]
 	limit, limited := c.Resources.Limits[r]
-	if request.Sign() <= 0 || limited && request.Cmp(limit) >= 0 || u.targets[scaled{workloadName(of.ref), r}] {
+	if request.Sign() <= 0 || limited && request.Cmp(limit) >= 0 || u.targets[scaled{of.String(), r}] {
 		return to, used, false
 	}
 	var most float64

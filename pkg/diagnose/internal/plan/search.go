@@ -7,6 +7,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -29,8 +30,8 @@ type search struct {
 	priced           bool
 	least, leastStep float64
 
-	workloads map[string]*owner        // by workloadName, of those that were read
-	podsOf    map[string][]*corev1.Pod // by workloadName
+	workloads map[string]*facts.Workload // by workloadName, of those that were read
+	podsOf    map[string][]*corev1.Pod   // by workloadName
 	protected map[types.NamespacedName]*corev1.Pod
 
 	usage usage

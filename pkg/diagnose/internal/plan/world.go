@@ -74,7 +74,7 @@ func (w world) with(edits []change.Edit) (world, error) {
 func (w *world) editTemplates(edits map[change.Object][]change.Edit) (err error) {
 	w.mapPods(func(pod *corev1.Pod) *corev1.Pod {
 		ref, _ := workload.Of(&pod.ObjectMeta)
-		for _, e := range edits[objectOf(ref)] {
+		for _, e := range edits[facts.ObjectOf(ref)] {
 			// A Deployment and a StatefulSet have their template at the same path.
 			d := &appsv1.Deployment{Spec: appsv1.DeploymentSpec{Template: corev1.PodTemplateSpec{Spec: pod.Spec}}}
 			d, failed := patched(d, e)

@@ -23,7 +23,8 @@ func (c *Cluster) Annotate(all []PodAnnotation, r report.Remedy) report.Remedy {
 	var commands []command
 	pods := map[command][]string{}
 	var templates change.Steps
-	var restarted, unreached, sources []string
+	var restarted, unreached []string
+	var reverts report.Cautions
 	for _, a := range all {
 		same := command{a.Pod.Namespace, a.Key, a.Value}
 		if pods[same] == nil {
@@ -35,7 +36,7 @@ func (c *Cluster) Annotate(all []PodAnnotation, r report.Remedy) report.Remedy {
 		switch {
 		case !ControllerOf(a.Pod).Exists(), w.Template != nil && w.Template.Annotations[a.Key] == a.Value:
 			continue
-		case w.rollsOut():
+		case rollsOut(w):
 			var value any
 			if a.Value != "" {
 				value = a.Value
@@ -44,12 +45,12 @@ func (c *Cluster) Annotate(all []PodAnnotation, r report.Remedy) report.Remedy {
 			if !slices.ContainsFunc(templates, func(s change.Step) bool { return patch.Equal(change.Steps{s}) }) {
 				templates = templates.Then(patch)
 			}
-			restarted = append(restarted, w.Object.String())
+			restarted = append(restarted, w.String())
 		default:
 			unreached = append(unreached, check.Cut(ControllerOf(a.Pod).String(), 120))
 		}
-		if source := w.source(); source != "" && len(sources) < MostNamed {
-			sources = append(sources, source)
+		if len(reverts) < MostNamed {
+			reverts = reverts.And(reverted(w, a.Pod))
 		}
 	}
 	for _, same := range commands {
@@ -62,9 +63,7 @@ func (c *Cluster) Annotate(all []PodAnnotation, r report.Remedy) report.Remedy {
 	if len(unreached) > 0 {
 		r.Warn(report.CautionPrecondition, "New pods of "+Some(distinct(unreached))+" do not get this change unless you also edit its pod template.")
 	}
-	for _, source := range sources {
-		r.Warn(report.CautionReverted, source)
-	}
+	r.Cautions = r.Cautions.And(reverts)
 	return r
 }
 

@@ -11,7 +11,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 
-	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
@@ -61,7 +60,7 @@ type Cluster struct {
 	byName     map[string]int // indexes of Nodes
 	karpenters []Controller
 	changed    *Change
-	workloads  map[change.Object]Workload
+	workloads  facts.Workloads
 	autoscaler *Autoscaler
 	planner    *placement.Planner
 	topology   *floor.Topology

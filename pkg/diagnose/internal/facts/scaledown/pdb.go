@@ -152,10 +152,10 @@ func (n *Node) pdbRemedies(pdb *policyv1.PodDisruptionBudget, pods []string) []r
 			if o := facts.WrittenBy(w.Meta); o != nil {
 				r.Summary = fmt.Sprintf("Configure %s %s for %d replicas, one more than minAvailable: %d. Its operator would revert a direct scale.", o.Kind, check.Cut(o.Name, 80), int64(s.DesiredHealthy)+1, s.DesiredHealthy)
 				r.Steps = change.OpenEditor(change.Object{APIVersion: o.APIVersion, Kind: o.Kind, Namespace: pdb.Namespace, Name: o.Name})
-			} else if w.rollsOut() {
+			} else if rollsOut(w) {
 				r.Steps = change.Scale(w.Object, int64(s.DesiredHealthy)+1)
-				r.Warn(report.CautionReverted, w.source())
-				if w.Object.Kind == "StatefulSet" {
+				r.Cautions = r.Cautions.And(reverted(w, pod))
+				if w.Kind == "StatefulSet" {
 					r.Warn(report.CautionPrecondition, "Do this only if the application replicates its data: the new pod starts without any.")
 				}
 			}

@@ -1,12 +1,11 @@
 package scaledown
 
 import (
-	"fmt"
-
 	policyv1 "k8s.io/api/policy/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -27,16 +26,13 @@ func ofOwner(pdb *policyv1.PodDisruptionBudget, remedies []report.Remedy) []repo
 			return append([]report.Remedy{{Summary: known.Fix, Steps: change.Describe(PDBObject(pdb))}}, ofPods(remedies)...)
 		}
 	}
-	back := ""
-	switch release := pdb.Annotations["meta.helm.sh/release-name"]; {
-	case owner != "":
-		back = fmt.Sprintf("%s manages this PodDisruptionBudget and reverts direct changes: change it there.", owner)
-	case release != "":
-		back = fmt.Sprintf("Helm release %s manages this PodDisruptionBudget: change its values too, or the next upgrade reverts it.", check.Cut(release, 80))
+	reverts := facts.ManagerOf(&pdb.ObjectMeta, nil).Warning("this PodDisruptionBudget")
+	if owner != "" { // it need not be the controller
+		reverts = report.Warn(report.CautionReverted, owner+" manages this PodDisruptionBudget and reverts direct changes: change it there.")
 	}
 	for i := range remedies {
 		if edits := remedies[i].Steps.Edits(); len(edits) > 0 && edits[0].Object == PDBObject(pdb) {
-			remedies[i].Warn(report.CautionReverted, back)
+			remedies[i].Cautions = remedies[i].Cautions.And(reverts)
 		}
 	}
 	return remedies

@@ -124,5 +124,5 @@ func endsOldFirst(ref workload.Ref) report.Remedy {
 		strategy = "updateStrategy"
 	}
 	patch := change.Field(map[string]int{"maxSurge": 0, "maxUnavailable": 1}, "spec", strategy, "rollingUpdate")
-	return report.Remedy{Summary: "Let its rollout end the old pods first.", Steps: change.MergePatch(objectOf(ref), patch)}
+	return report.Remedy{Summary: "Let its rollout end the old pods first.", Steps: change.MergePatch(facts.ObjectOf(ref), patch)}
 }

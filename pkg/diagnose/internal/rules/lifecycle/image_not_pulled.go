@@ -180,7 +180,7 @@ func wrongPlatform(c *facts.Pod, d detail, message string) detail {
 // backToImage undoes a rollout where other pods of the workload run with another image.
 func backToImage(c *facts.Pod, container, image string) (report.Remedy, bool) {
 	ref, ok := workload.Of(&c.Object.ObjectMeta)
-	if !ok || !slices.Contains([]string{workload.Deployment.Kind, workload.StatefulSet.Kind, workload.DaemonSet.Kind}, ref.Kind.Kind) || c.AppliedBy() != "" {
+	if !ok || !slices.Contains([]string{workload.Deployment.Kind, workload.StatefulSet.Kind, workload.DaemonSet.Kind}, ref.Kind.Kind) || c.Manager().Known() {
 		return report.Remedy{}, false
 	}
 	pods, err := c.Snap.Pods()
@@ -195,7 +195,7 @@ func backToImage(c *facts.Pod, container, image string) (report.Remedy, bool) {
 		for _, k := range facts.ContainersOf(&pods[i]) {
 			if k.Name == container && k.Image != image && k.Running() && pods[i].CreationTimestamp.Before(&c.Object.CreationTimestamp) {
 				return report.Remedy{Summary: fmt.Sprintf("Go back to %s, with which %s runs.", k.Image, pods[i].Name),
-					Steps: change.Rollout("undo", objectOf(ref))}, true
+					Steps: change.Rollout("undo", facts.ObjectOf(ref))}, true
 			}
 		}
 	}

@@ -10,7 +10,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/report"
-	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
 // steps are the commands that this package's signatures can name, in addition to those on a node.
@@ -99,8 +98,4 @@ func deletePod(p *corev1.Pod, summary string) report.Remedy {
 		cautions = report.Warn(report.CautionDataLoss, "No controller recreates this pod: save its manifest first.")
 	}
 	return report.Remedy{Summary: summary, Steps: change.Delete(change.Pod(p.Namespace, p.Name)), Cautions: cautions}
-}
-
-func objectOf(ref workload.Ref) change.Object {
-	return change.Object{APIVersion: ref.Kind.APIVersion(), Kind: ref.Kind.Kind, Namespace: ref.Namespace, Name: ref.Name}
 }

@@ -222,8 +222,8 @@ func endsOldPod(c *facts.Pod, holder *corev1.Pod) (r report.Remedy, ok bool) {
 		return r, false
 	}
 	r.Summary = "Let its Deployment end the old pod before it starts the new one: only one at a time can have the volume."
-	r.Steps = change.MergePatch(objectOf(ref), change.Field(map[string]any{"type": "Recreate", "rollingUpdate": nil}, "spec", "strategy"))
-	if by := c.AppliedBy(); by != "" {
+	r.Steps = change.MergePatch(facts.ObjectOf(ref), change.Field(map[string]any{"type": "Recreate", "rollingUpdate": nil}, "spec", "strategy"))
+	if by := c.Manager().Tool; by != "" {
 		r.Summary = fmt.Sprintf("Set strategy.type: Recreate in the Deployment's source for %s. Only one pod can have the volume, so the old one must stop first.", by)
 		r.Steps = r.Steps.Manual()
 	}

@@ -1,0 +1,241 @@
+package facts
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// Manager is what applies an object, and would undo a change made with kubectl. It is the zero value if nothing is known to.
+type Manager struct {
+	// Tool is the program whose labels or annotations the object or its pods have, such as "Helm".
+	Tool string
+	// Owner is the custom resource that controls the object, if the change belongs there.
+	Owner *metav1.OwnerReference
+
+	// release is the tool's own object, such as "Helm release shop".
+	release string
+	// inValues: the object comes from a chart. operator: the tool derives it from a custom resource.
+	inValues, operator bool
+}
+
+const (
+	argoCD = "Argo CD"
+	flux   = "Flux"
+	helm   = "Helm"
+	// olm is the Operator Lifecycle Manager, which keeps the Deployments of operators as their bundles have them.
+	olm                = "OLM"
+	prometheusOperator = "the Prometheus Operator"
+)
+
+// operators rewrite their StatefulSets. An empty value matches any.
+var operators = []struct{ label, value, name string }{
+	{"operator.prometheus.io/name", "", prometheusOperator},
+	{"common.k8s.elastic.co/type", "", "the operator of Elastic"},
+	{"app.kubernetes.io/part-of", "rabbitmq", "the operator of RabbitMQ"},
+	{"postgres-operator.crunchydata.com/cluster", "", "the Postgres operator of Crunchy Data"},
+	{"application", "spilo", "the Postgres operator of Zalando"},
+	{"cassandra.datastax.com/cluster", "", "the operator of Cassandra"},
+	{"strimzi.io/cluster", "", "Strimzi"},
+}
+
+// ManagerOf reads the markers of an object and of one of its pods. Either may be nil. Charts and operators label their
+// pods too, which matters if the workload was not read.
+func ManagerOf(object *metav1.ObjectMeta, pod *corev1.Pod) Manager {
+	var all markers
+	if object != nil {
+		all = append(all, object)
+	}
+	if pod != nil {
+		all = append(all, &pod.ObjectMeta)
+	}
+	m := all.manager()
+	if m.release == "" && m.Tool != olm {
+		m.Owner = WrittenBy(object) // otherwise the tool applies that resource too
+	}
+	return m
+}
+
+// Manager is what applies the pod's workload.
+func (c *Pod) Manager() Manager {
+	if o := workloadOf(c); o != nil {
+		return ManagerOf(o.Meta, c.Object)
+	}
+	return ManagerOf(nil, c.Object)
+}
+
+// Known reports whether something manages the object.
+func (m Manager) Known() bool { return m.Tool != "" || m.Owner != nil }
+
+// Source says where to edit the object, "" if a kubectl command lasts.
+func (m Manager) Source(object string) string {
+	var where string
+	switch {
+	case !m.Known():
+		return ""
+	case m.Tool == olm:
+		return "spec.config of the operator's Subscription, because OLM would revert a change of " + object
+	case m.Owner != nil:
+		where = m.name()
+	case m.Tool == flux && m.inValues:
+		where = "spec.values of " + m.release
+	case m.inValues:
+		where = "the values of " + m.release
+	case m.release != "":
+		where = "the source of " + m.release
+	default:
+		where = "the configuration of " + m.Tool
+	}
+	return where + ", which manages " + object
+}
+
+// Warning is the caution for a kubectl command that edits the object. It is empty if nothing manages it.
+func (m Manager) Warning(object string) report.Cautions {
+	advice := "make the change there."
+	switch {
+	case !m.Known():
+		return nil
+	case m.Tool == helm:
+		advice = "change its values too, or the next upgrade reverts it."
+	case m.Tool == argoCD, m.Tool == flux:
+		advice = "change it in Git too, or the next sync reverts it."
+	}
+	return report.Warn(report.CautionReverted, fmt.Sprintf("%s manages %s: %s", check.Sentence(m.name()), object, advice))
+}
+
+func (m Manager) name() string {
+	if m.Owner != nil {
+		return check.Cut(m.Owner.Kind, 60) + " " + check.Cut(m.Owner.Name, 80)
+	}
+	return cmp.Or(m.release, m.Tool)
+}
+
+// source is [Manager.Source] of the pod's workload.
+func (c *Pod) source(o *Workload) string {
+	m := ManagerOf(o.Meta, c.Object)
+	if o.Kind == "Job" { // a Job inherits the labels of a tool that never applied it
+		m.Owner = WrittenBy(o.Meta)
+	}
+	return m.Source(o.title())
+}
+
+// markers are the labels and annotations of an object, then of its pod.
+type markers []*metav1.ObjectMeta
+
+// values are those of a label or annotation.
+func (all markers) values(key string) (out []string) {
+	for _, m := range all {
+		for _, marks := range []map[string]string{m.Labels, m.Annotations} {
+			if value, ok := marks[key]; ok {
+				out = append(out, check.Cut(value, 80))
+			}
+		}
+	}
+	return out
+}
+
+func (all markers) has(keys ...string) bool {
+	return slices.ContainsFunc(keys, func(key string) bool { return len(all.values(key)) > 0 })
+}
+
+func (all markers) is(key, value string) bool { return slices.Contains(all.values(key), value) }
+
+// first is the first value of any of the keys.
+func (all markers) first(keys ...string) (value string) {
+	for _, key := range keys {
+		value = cmp.Or(value, cmp.Or(all.values(key)...))
+	}
+	return value
+}
+
+// manager prefers a GitOps tool to Helm, whose charts it renders.
+func (all markers) manager() Manager {
+	const managedBy = "app.kubernetes.io/managed-by"
+	named := func(kind, name string) string { return strings.TrimSpace(kind + " " + name) }
+	switch {
+	case all.has("argocd.argoproj.io/tracking-id", "argocd.argoproj.io/instance"):
+		application, _, _ := strings.Cut(all.first("argocd.argoproj.io/tracking-id", "argocd.argoproj.io/instance"), ":")
+		return Manager{Tool: argoCD, release: named("Argo CD Application", application)}
+	case all.has("helm.toolkit.fluxcd.io/name"):
+		return Manager{Tool: flux, inValues: true, release: named("Flux HelmRelease", all.first("helm.toolkit.fluxcd.io/name"))}
+	case all.has("kustomize.toolkit.fluxcd.io/name"):
+		return Manager{Tool: flux, release: named("Flux Kustomization", all.first("kustomize.toolkit.fluxcd.io/name"))}
+	case all.has("helm.sh/chart", "meta.helm.sh/release-name"), all.is(managedBy, "Helm"), all.is("heritage", "Helm"), all.is("heritage", "Tiller"):
+		if name := all.first("meta.helm.sh/release-name", "app.kubernetes.io/instance", "release"); name != "" {
+			return Manager{Tool: helm, inValues: true, release: "Helm release " + name}
+		}
+		return Manager{Tool: helm, inValues: true, release: "a Helm release"}
+	case all.has("olm.operatorNamespace", "olm.owner"):
+		return Manager{Tool: olm}
+	case all.is("addonmanager.kubernetes.io/mode", "Reconcile"):
+		return Manager{Tool: "the cluster's add-on manager"}
+	case slices.ContainsFunc(all, ofOldPrometheusOperator):
+		return Manager{Tool: prometheusOperator, operator: true}
+	}
+	for _, o := range operators {
+		if all.is(o.label, o.value) || o.value == "" && all.has(o.label) {
+			return Manager{Tool: o.name, operator: true}
+		}
+	}
+	if by := all.first(managedBy); by != "" && !strings.EqualFold(by, "kubectl") && !strings.EqualFold(by, "kustomize") {
+		return Manager{Tool: check.Cut(by, 40)}
+	}
+	return Manager{}
+}
+
+// ofOldPrometheusOperator recognizes a pod by the name of its StatefulSet, from before the operator set a label of its own.
+func ofOldPrometheusOperator(pod *metav1.ObjectMeta) bool {
+	owner := metav1.GetControllerOfNoCopy(pod)
+	return owner != nil && slices.ContainsFunc([]string{"prometheus", "alertmanager"}, func(kind string) bool { return owner.Name == kind+"-"+pod.Labels[kind] })
+}
+
+// WrittenBy is the object of an operator that a workload belongs to, nil for none.
+func WrittenBy(m *metav1.ObjectMeta) *metav1.OwnerReference {
+	if m == nil {
+		return nil
+	}
+	if o := metav1.GetControllerOfNoCopy(m); o != nil && !builtIn(o) {
+		return o
+	}
+	return nil
+}
+
+// builtIn says whether an owner's kind is one of Kubernetes' own groups, which have no dot or end
+// with .k8s.io.
+func builtIn(o *metav1.OwnerReference) bool {
+	group, _, grouped := strings.Cut(o.APIVersion, "/")
+	return !grouped || !strings.Contains(group, ".") || strings.HasSuffix(group, ".k8s.io")
+}
+
+// makers are programs that create pods without an owner.
+var makers = []struct{ label, value, where string }{
+	{"job.runner.gitlab.com/", "", "the configuration of GitLab Runner"},
+	{"manager.runner.gitlab.com/", "", "the configuration of GitLab Runner"},
+	{"project.runner.gitlab.com/", "", "the configuration of GitLab Runner"},
+	{"jenkins/", "", "the pod template of Jenkins"},
+	{"component", "singleuser-server", "the values of JupyterHub"},
+	{"airflow_version", "", "the pod spec of the DAG in Airflow"},
+	{"spark-role", "", "the settings of the Spark application"},
+}
+
+// madeBy says where a program takes its pods from, "" where none is known.
+func madeBy(pod *corev1.Pod) string {
+	if metav1.GetControllerOfNoCopy(pod) != nil {
+		return ""
+	}
+	for _, m := range makers {
+		for key, value := range pod.Labels {
+			if (key == m.label || strings.HasSuffix(m.label, "/") && strings.HasPrefix(key, m.label)) && (m.value == "" || m.value == value) {
+				return m.where
+			}
+		}
+	}
+	return ""
+}

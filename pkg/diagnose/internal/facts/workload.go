@@ -1,0 +1,304 @@
+package facts
+
+import (
+	"cmp"
+	"fmt"
+	"iter"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	batchv1 "k8s.io/api/batch/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
+)
+
+// Workload is the built-in object whose template a pod comes from. All but Object is nil if it was not read.
+type Workload struct {
+	change.Object
+	Meta     *metav1.ObjectMeta
+	Selector *metav1.LabelSelector
+	// Template may have only its metadata.
+	Template *corev1.PodTemplateSpec
+	// spec is that of Template, if it was collected.
+	spec *corev1.PodSpec
+
+	deployment  *appsv1.Deployment
+	statefulSet *appsv1.StatefulSet
+	daemonSet   *appsv1.DaemonSet
+	job         *batchv1.Job
+}
+
+func (o *Workload) title() string { return o.Kind + " " + o.Name }
+
+// ReplacesAllPods reports whether a change of the template reaches every pod with no further step.
+func (o *Workload) ReplacesAllPods() bool {
+	switch {
+	case o.deployment != nil:
+		return !o.deployment.Spec.Paused
+	case o.statefulSet != nil:
+		strategy := o.statefulSet.Spec.UpdateStrategy
+		partitioned := strategy.RollingUpdate != nil && ptr.Deref(strategy.RollingUpdate.Partition, 0) > 0
+		return strategy.Type != appsv1.OnDeleteStatefulSetStrategyType && !partitioned
+	case o.daemonSet != nil:
+		return o.daemonSet.Spec.UpdateStrategy.Type != appsv1.OnDeleteDaemonSetStrategyType
+	}
+	return false
+}
+
+// RolloutCausesDowntime reports whether no pod is available for a part of a rollout.
+func (o *Workload) RolloutCausesDowntime() bool {
+	if o.statefulSet != nil {
+		return ptr.Deref(o.statefulSet.Spec.Replicas, 1) < 2
+	}
+	return o.deployment != nil && o.deployment.Spec.Strategy.Type == appsv1.RecreateDeploymentStrategyType
+}
+
+// Workloads are those that a snapshot has.
+type Workloads map[change.Object]*Workload
+
+// ReadWorkloads indexes all workloads, for callers that ask about many pods. A list that was not read adds none.
+func ReadWorkloads(s *snapshot.Snapshot) Workloads {
+	out := Workloads{}
+	for _, kind := range append(workload.Kinds(), workload.CronJob) {
+		for w := range workloadsOfKind(s, kind) {
+			out[w.Object] = &w
+		}
+	}
+	return out
+}
+
+// Of is the workload of a pod, nil if its controller is of no built-in kind.
+func (all Workloads) Of(pod *corev1.Pod) *Workload {
+	return resolveWorkload(pod, func(ref workload.Ref) *Workload { return all[ObjectOf(ref)] })
+}
+
+// workloadOf is [Workloads.Of] without the index. It is also nil for a pod of an Argo Rollout, which holds the template.
+var workloadOf = OfPod(func(c *Pod) *Workload {
+	if rolloutOf(&c.Object.ObjectMeta) != "" {
+		return nil
+	}
+	return resolveWorkload(c.Object, func(ref workload.Ref) *Workload {
+		for w := range workloadsOfKind(c.Snap, ref.Kind) {
+			if w.Name == ref.Name && w.Namespace == ref.Namespace {
+				return new(w)
+			}
+		}
+		return nil
+	})
+})
+
+// resolveWorkload follows a pod's controller up to its Deployment or CronJob. find returns nil for what was not read.
+func resolveWorkload(pod *corev1.Pod, find func(workload.Ref) *Workload) *Workload {
+	ref, owned := workload.Of(&pod.ObjectMeta)
+	if !owned {
+		return nil
+	}
+	get := func(kind workload.Kind, name string) *Workload {
+		ref := workload.Ref{Kind: kind, Namespace: pod.Namespace, Name: name}
+		return cmp.Or(find(ref), &Workload{Object: ObjectOf(ref)})
+	}
+	w := get(ref.Kind, ref.Name)
+	if name := cronJobOf(pod, w); name != "" {
+		return get(workload.CronJob, name)
+	}
+	if w.Kind != workload.ReplicaSet.Kind {
+		return w
+	}
+	// Without the label pod-template-hash, the ReplicaSet's owner or its name identifies the Deployment.
+	if w.Meta != nil {
+		if by := metav1.GetControllerOfNoCopy(w.Meta); by != nil && by.Kind == workload.Deployment.Kind && builtIn(by) {
+			return get(workload.Deployment, by.Name)
+		}
+	} else if hash := strings.LastIndexByte(ref.Name, '-'); hash > 0 {
+		if d := get(workload.Deployment, ref.Name[:hash]); d.Meta != nil {
+			return d
+		}
+	}
+	return w
+}
+
+// ObjectOf names a workload as the target of an edit.
+func ObjectOf(ref workload.Ref) change.Object {
+	return change.Object{APIVersion: ref.Kind.APIVersion(), Kind: ref.Kind.Kind, Namespace: ref.Namespace, Name: ref.Name}
+}
+
+func workloadsOfKind(s *snapshot.Snapshot, kind workload.Kind) iter.Seq[Workload] {
+	if s == nil {
+		return slices.Values([]Workload(nil))
+	}
+	switch kind.Kind {
+	case workload.Deployment.Kind:
+		return workloadsIn(kind, s.Deployments, func(w *appsv1.Deployment) Workload {
+			return Workload{Meta: &w.ObjectMeta, Selector: w.Spec.Selector, Template: &w.Spec.Template, deployment: w}
+		})
+	case workload.StatefulSet.Kind:
+		return workloadsIn(kind, s.StatefulSets, func(w *appsv1.StatefulSet) Workload {
+			return Workload{Meta: &w.ObjectMeta, Selector: w.Spec.Selector, Template: &w.Spec.Template, statefulSet: w}
+		})
+	case workload.DaemonSet.Kind:
+		return workloadsIn(kind, s.DaemonSets, func(w *appsv1.DaemonSet) Workload {
+			return Workload{Meta: &w.ObjectMeta, Selector: w.Spec.Selector, Template: &w.Spec.Template, daemonSet: w}
+		})
+	case workload.ReplicaSet.Kind:
+		return workloadsIn(kind, s.ReplicaSets, func(w *appsv1.ReplicaSet) Workload {
+			return Workload{Meta: &w.ObjectMeta, Selector: w.Spec.Selector, Template: &w.Spec.Template}
+		})
+	case workload.Job.Kind:
+		return workloadsIn(kind, s.Jobs, func(w *batchv1.Job) Workload {
+			return Workload{Meta: &w.ObjectMeta, Selector: w.Spec.Selector, Template: &w.Spec.Template, job: w}
+		})
+	}
+	return workloadsIn(kind, s.CronJobs, func(w *batchv1.CronJob) Workload {
+		return Workload{Meta: &w.ObjectMeta, Template: &w.Spec.JobTemplate.Spec.Template}
+	})
+}
+
+func workloadsIn[T any](kind workload.Kind, list func() ([]T, error), convert func(*T) Workload) iter.Seq[Workload] {
+	return func(yield func(Workload) bool) {
+		items, _ := list()
+		apiVersion := kind.APIVersion()
+		for i := range items {
+			w := convert(&items[i])
+			w.Object = change.Object{APIVersion: apiVersion, Kind: kind.Kind, Namespace: w.Meta.Namespace, Name: w.Meta.Name}
+			if len(w.Template.Spec.Containers) > 0 {
+				w.spec = &w.Template.Spec
+			}
+			if !yield(w) {
+				return
+			}
+		}
+	}
+}
+
+// named finds an object in a list of the snapshot, nil if it is not there.
+func named[T any, P interface {
+	*T
+	metav1.Object
+}](list func() ([]T, error), namespace, name string) *T {
+	items, _ := list()
+	for i := range items {
+		if item := P(&items[i]); item.GetName() == name && item.GetNamespace() == namespace {
+			return &items[i]
+		}
+	}
+	return nil
+}
+
+// scheduledName is the name of a Job that a CronJob created: its own, and the scheduled time in minutes, before 1.21 in seconds.
+var scheduledName = regexp.MustCompile(`^(.+)-([0-9]{8}|[0-9]{10})$`)
+
+// cronJobOf names the CronJob of a Job. If the Job was not read, its name decides.
+func cronJobOf(pod *corev1.Pod, job *Workload) string {
+	if job.Kind != "Job" {
+		return ""
+	}
+	if job.Meta != nil {
+		if by := metav1.GetControllerOfNoCopy(job.Meta); by != nil && by.Kind == "CronJob" && builtIn(by) {
+			return by.Name
+		}
+		return ""
+	}
+	m := scheduledName.FindStringSubmatch(job.Name)
+	if m == nil {
+		return ""
+	}
+	at, _ := strconv.ParseInt(m[2], 10, 64)
+	if len(m[2]) == 8 {
+		at *= 60
+	}
+	if pod.CreationTimestamp.Sub(time.Unix(at, 0)).Abs() >= 7*24*time.Hour {
+		return ""
+	}
+	return m[1]
+}
+
+// rolloutOf names the Argo Rollout that a pod's ReplicaSet belongs to.
+func rolloutOf(pod *metav1.ObjectMeta) string {
+	if o := metav1.GetControllerOfNoCopy(pod); o != nil && o.Kind == "ReplicaSet" {
+		if name, ok := strings.CutSuffix(o.Name, "-"+pod.Labels["rollouts-pod-template-hash"]); ok {
+			return name
+		}
+	}
+	return ""
+}
+
+// runsOnce are kinds of one run each: builds, tasks and jobs of CI.
+var runsOnce = map[string]bool{"Build": true, "TaskRun": true, "PipelineRun": true, "Workflow": true, "EphemeralRunner": true}
+
+// foreignOwner says where a controller that is no built-in workload takes the pod's spec from.
+func (c *Pod) foreignOwner(o *metav1.OwnerReference) string {
+	meta := &c.Object.ObjectMeta
+	config := cmp.Or(meta.Annotations["openshift.io/deployment-config.name"], meta.Labels["deploymentconfig"])
+	switch m := c.Manager(); {
+	case rolloutOf(meta) != "":
+		return "Rollout " + rolloutOf(meta) + ", or the Deployment that it refers to"
+	case config != "" && o.Kind == "ReplicationController":
+		return "DeploymentConfig " + config
+	case runsOnce[o.Kind]:
+		return fmt.Sprintf("the definition of %s %s: a run that has started keeps its resources", o.Kind, o.Name)
+	case m.Tool != "" && m.Tool != olm && (!m.operator || strings.HasSuffix(o.Kind, "Set")):
+		return fmt.Sprintf("the source from which %s applies %s %s", m.Tool, o.Kind, o.Name)
+	case meta.Labels["spark-role"] == "executor":
+		return "the Spark application's settings: its memory is spark.executor.memory plus spark.executor.memoryOverhead"
+	}
+	return fmt.Sprintf("%s %s, which creates the pod", o.Kind, o.Name)
+}
+
+func unknownOwner(o *metav1.OwnerReference) *report.Check {
+	return notChecked(UnknownOwner, "How the controller of %s %s creates its pods is not known.", o.Kind, o.Name)
+}
+
+// replicas are the pods of the same workload that the snapshot has and that have not ended, this one included.
+var replicas = OfPod(func(c *Pod) []*corev1.Pod {
+	var out []*corev1.Pod
+	if Active(c.Object) {
+		out = append(out, c.Object)
+	}
+	if c.Snap == nil || metav1.GetControllerOfNoCopy(c.Object) == nil {
+		return out
+	}
+	for _, p := range c.Snap.Replicas(workload.SubjectOf(&c.Object.ObjectMeta)) {
+		if p.Name != c.Object.Name && Active(p) {
+			out = append(out, p)
+		}
+	}
+	return out
+})
+
+// Replaced says whether the controller of the pod creates another in its place: not one that is scaled to 0,
+// as a Deployment leaves the ReplicaSets of its older revisions.
+func (c *Pod) Replaced() bool {
+	o := metav1.GetControllerOfNoCopy(c.Object)
+	if o == nil || o.Kind != workload.ReplicaSet.Kind || c.Snap == nil {
+		return o != nil
+	}
+	set := named(c.Snap.ReplicaSets, c.Object.Namespace, o.Name)
+	return set == nil || set.Spec.Replicas == nil || *set.Spec.Replicas != 0
+}
+
+// NamedNode is the node that the pod's workload names for its pods, "" where it names none or is not known.
+func (c *Pod) NamedNode() string {
+	if o := workloadOf(c); o != nil && o.spec != nil {
+		return o.spec.NodeName
+	}
+	return ""
+}
+
+// podReady goes by the containers if the input lacks the pod's Ready condition.
+func podReady(pod *corev1.Pod) bool {
+	if i := slices.IndexFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool { return c.Type == corev1.PodReady }); i >= 0 {
+		return pod.Status.Conditions[i].Status == corev1.ConditionTrue
+	}
+	statuses := pod.Status.ContainerStatuses
+	return len(statuses) > 0 && !slices.ContainsFunc(statuses, func(s corev1.ContainerStatus) bool { return !s.Ready })
+}
