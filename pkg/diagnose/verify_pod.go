@@ -6,15 +6,14 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/admission"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/placement"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// verifyPod checks the remedies that change or recreate a pod, and adjusts them in place. Each knows its own pod,
-// which need not be the subject of the report.
+// verifyPod records the outcome of the remedies that change or recreate a pod, and adds what would pass where one does not.
+// Each knows its own pod, which need not be the subject of the report.
 func verifyPod(pod *facts.Pod, findings []report.Finding) {
 	placement.CheckSettings(pod, findings)
 	for i, f := range findings {
@@ -23,13 +22,7 @@ func verifyPod(pod *facts.Pod, findings []report.Finding) {
 		}
 		var remedies []report.Remedy
 		for _, r := range f.Remedies {
-			checked := facts.CheckChange(r, replayKubelet)
-			if check.Failed(checked) && !check.Failed(r) {
-				// What would let it pass takes its place, because a fix that failed is listed last.
-				remedies = append(remedies, report.Remedy{Summary: checked.Summary})
-				checked.Summary = r.Summary
-			}
-			remedies = append(remedies, checked)
+			remedies = append(remedies, facts.CheckChange(r, replayKubelet)...)
 		}
 		findings[i].Remedies = remedies
 	}

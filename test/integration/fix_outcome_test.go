@@ -25,6 +25,8 @@ type setUp struct {
 	nodeMemory string
 	// neighbour: a pod of another namespace requests 100Mi on the node.
 	neighbour bool
+	// portTaken: there is a second node of 8Gi, on which another pod has host port 8080.
+	portTaken bool
 	pods      int // 1 if 0
 	// before runs once the pods are killed, and after once the fix has run.
 	before, after string
@@ -73,6 +75,9 @@ func quota(spec string) string {
 
 func setUps() map[string]setUp {
 	const recreate, unresizable = "strategy: {type: Recreate},", `annotations: {` + noResize + `: "yes"},`
+	// The quota must have room for the surge pod of the next rollout too.
+	const rolledOut = "kubectl rollout status deploy/web --timeout=2m"
+	const rollOutAgain = rolledOut + " && kubectl rollout restart deploy/web && " + rolledOut
 	deployment := apps("Deployment", "", "", usual)
 	managed := func(metadata, where string) setUp {
 		return setUp{workload: apps("Deployment", metadata, "", usual), edit: "Deployment/web " + templated, where: where}
@@ -94,31 +99,36 @@ func setUps() map[string]setUp {
 		"cronjob": {workload: `{apiVersion: batch/v1, kind: CronJob, metadata: {name: web}, spec: {schedule: "@yearly", jobTemplate: {spec: ` + jobSpec("Never") + `}}}`,
 			after: "kubectl create job second --from=cronjob/web", limit: "1Gi"},
 
-		"bare-resized":    {workload: bare("", podSpec(usual, "")), limit: "1Gi"},
-		"bare-no-rbac":    {workload: bare("", podSpec(usual, "")), role: "no-resize", limit: "1Gi", outcome: "notChecked", reason: "NodeUnreadable"},
-		"bare-debugged":   {workload: bare(unresizable, podSpec(usual, "")), before: "kubectl debug web --image=app.invalid/debug --profile=general", limit: "1Gi"},
-		"bare-limitrange": {policy: limitRange(`{type: Container, max: {memory: 384Mi}}`), workload: bare(unresizable, podSpec(usual, "")), limit: "384Mi", reason: "LimitRangeMax"},
-		"bare-quota":      {policy: quota(`hard: {limits.memory: 400Mi}`), workload: bare("", podSpec(usual, "")), limit: "400Mi", reason: "QuotaExceeded"},
+		"bare-resized":      {workload: bare("", podSpec(usual, "")), limit: "1Gi"},
+		"bare-no-rbac":      {workload: bare("", podSpec(usual, "")), role: "no-resize", limit: "1Gi", outcome: "notChecked", reason: "NodeUnreadable"},
+		"bare-debugged":     {workload: bare(unresizable, podSpec(usual, "")), before: "kubectl debug web --image=app.invalid/debug --profile=general", limit: "1Gi"},
+		"bare-limitrange":   {policy: limitRange(`{type: Container, max: {memory: 600Mi}}`), workload: bare(unresizable, podSpec(usual, "")), limit: "600Mi", reason: "LimitRangeMax"},
+		"bare-quota":        {policy: quota(`hard: {limits.memory: 600Mi}`), workload: bare("", podSpec(usual, "")), limit: "600Mi", reason: "QuotaExceeded"},
+		"bare-quota-raised": {policy: quota(`hard: {limits.memory: 400Mi}`), workload: bare("", podSpec(usual, "")), limit: "1Gi"},
 		"bare-host-network": {workload: bare(unresizable, podSpec(usual, "hostNetwork: true,")), where: "host ports",
 			edit: `Pod/web {"spec":{"containers":[{"name":"app","resources":{"limits":{"memory":"1Gi"},"requests":{"memory":"256Mi"}}}]}}`},
 
-		"limitrange-max":     {policy: limitRange(`{type: Container, max: {memory: 384Mi}}`), workload: deployment, limit: "384Mi", reason: "LimitRangeMax"},
-		"limitrange-pod":     {policy: limitRange(`{type: Pod, max: {memory: 333Mi}}`), workload: deployment, limit: "333Mi", reason: "LimitRangeMax"},
+		"limitrange-max":     {policy: limitRange(`{type: Container, max: {memory: 600Mi}}`), workload: deployment, limit: "600Mi", reason: "LimitRangeMax"},
+		"limitrange-pod":     {policy: limitRange(`{type: Pod, max: {memory: 533Mi}}`), workload: deployment, limit: "533Mi", reason: "LimitRangeMax"},
 		"limitrange-ratio":   {policy: limitRange(`{type: Container, maxLimitRequestRatio: {memory: 3}}`), workload: deployment, limit: "1Gi", reason: "LimitRangeRatio"},
 		"limitrange-default": {policy: limitRange(`{type: Container, default: {memory: 256Mi}, defaultRequest: {memory: 128Mi}}`), workload: apps("Deployment", "", "", "{}"), limit: "1Gi"},
-		"limitrange-reached": {policy: limitRange(`{type: Container, max: {memory: 256Mi}}`), workload: apps("Deployment", "", recreate, usual), outcome: "fails", reason: "LimitRangeMax", where: "LimitRange caps"},
+		"limitrange-reached": {policy: limitRange(`{type: Container, max: {memory: 256Mi}}`), workload: apps("Deployment", "", recreate, usual), limit: "1Gi"},
 		"limitrange-unread":  {workload: deployment, role: "no-limitranges", limit: "1Gi", outcome: "notChecked", reason: "LimitRangeUnreadable"},
-		"quota-recreate":     {policy: quota(`hard: {limits.memory: 800Mi}`), workload: apps("Deployment", "", "replicas: 2, "+recreate, usual), pods: 2, limit: "400Mi", reason: "QuotaExceeded"},
-		"quota-surge":        {policy: quota(`hard: {limits.memory: 700Mi}`), workload: deployment, limit: "444Mi", reason: "QuotaExceeded"},
-		"quota-no-surge":     {policy: quota(`hard: {limits.memory: 400Mi}`), workload: deployment, outcome: "fails", reason: "QuotaExceeded", where: "ResourceQuota team"},
+		"quota-recreate":     {policy: quota(`hard: {limits.memory: 1200Mi}`), workload: apps("Deployment", "", "replicas: 2, "+recreate, usual), pods: 2, limit: "600Mi", reason: "QuotaExceeded"},
+		"quota-surge":        {policy: quota(`hard: {limits.memory: 1200Mi}`), workload: deployment, after: rollOutAgain, limit: "600Mi", reason: "QuotaExceeded"},
+		"quota-no-surge":     {policy: quota(`hard: {limits.memory: 400Mi}`), workload: deployment, after: rollOutAgain, limit: "1Gi"},
+		"quota-needs-cpu":    {workload: deployment, before: "kubectl create quota team --hard=limits.cpu=9", outcome: "fails", reason: "QuotaNeedsValue", where: "ResourceQuota team"},
 		"quota-other-scope":  {policy: quota(`hard: {limits.memory: 100Mi}, scopes: [Terminating]`), workload: deployment, limit: "1Gi"},
 		"node-daemonset": {nodeMemory: "500Mi", workload: apps("DaemonSet", "", "", guarantee), limit: "400Mi", neighbour: true,
 			outcome: "notChecked", reason: "KubeletStateUnreadable"}, // a Guaranteed pod, and no kubelet serves its configuration here,
 		"node-recreate": {nodeMemory: "800Mi", workload: apps("Deployment", "", "replicas: 2, "+recreate, `{limits: {memory: 256Mi}}`), pods: 2, limit: "400Mi", reason: "NodeAllocatable"},
+		"node-host-port": {nodeMemory: "800Mi", portTaken: true, limit: "800Mi", reason: "NodeAllocatable",
+			workload: apps("Deployment", "", recreate, `{limits: {memory: 256Mi}}, ports: [{containerPort: 8080, hostPort: 8080}]`)},
 
-		"helm":    managed(`annotations: {meta.helm.sh/release-name: shop},`, "values of Helm release shop"),
-		"argo-cd": managed(`annotations: {argocd.argoproj.io/tracking-id: "shop:apps/Deployment:shop/web"},`, "Argo CD Application shop"),
-		"flux":    managed(`labels: {kustomize.toolkit.fluxcd.io/name: shop},`, "Flux Kustomization shop"),
+		"helm-label": managed(`labels: {app.kubernetes.io/managed-by: Helm},`, "Helm release"),
+		"helm":       managed(`annotations: {meta.helm.sh/release-name: shop},`, "values of Helm release shop"),
+		"argo-cd":    managed(`annotations: {argocd.argoproj.io/tracking-id: "shop:apps/Deployment:shop/web"},`, "Argo CD Application shop"),
+		"flux":       managed(`labels: {kustomize.toolkit.fluxcd.io/name: shop},`, "Flux Kustomization shop"),
 		"vpa": {workload: deployment, before: `kubectl annotate pods --all 'vpaUpdates=Pod resources updated by sizer: container 0: memory request, memory limit'`, where: "VerticalPodAutoscaler sizer",
 			edit: `VerticalPodAutoscaler/sizer {"spec":{"resourcePolicy":{"containerPolicies":[{"containerName":"app","minAllowed":{"memory":"512Mi"}}]}}}`},
 	}
@@ -137,7 +147,10 @@ type printedFix struct {
 		Kind, Name string
 		Patch      json.RawMessage
 	}
-	Check struct{ Outcome, Reason string }
+	Check struct {
+		Outcome, Reason string
+		Passed          []string
+	}
 }
 
 // TestFixOutcome pastes the first fix into a shell, and judges it by the pods that the real controllers, admission and scheduler produce.
@@ -171,6 +184,9 @@ func TestFixOutcome(t *testing.T) {
 			}
 			if fix.Check.Outcome != s.outcome || fix.Check.Reason != s.reason {
 				t.Errorf("check %+v, want %s %s", fix.Check, s.outcome, s.reason)
+			}
+			if slices.Contains(fix.Check.Passed, "kubeletManagers") {
+				t.Errorf("passed %v, but no kubelet runs here", fix.Check.Passed)
 			}
 			if s.limit == "" {
 				s.wantsNoCommand(t, fix)
@@ -211,20 +227,7 @@ func (h *hungry) prepare(t *testing.T, namespace string, s setUp) (admin, user t
 	if s.nodeMemory == "" {
 		s.nodeMemory = "8Gi"
 	}
-	allocatable := corev1.ResourceList{"cpu": resource.MustParse("4"), "memory": resource.MustParse(s.nodeMemory), "pods": resource.MustParse("20")}
-	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: namespace, Labels: map[string]string{"for": namespace}},
-		Status: corev1.NodeStatus{Capacity: allocatable, Allocatable: allocatable, Conditions: nodeReady(), NodeInfo: corev1.NodeSystemInfo{KubeletVersion: "v1.37.0"}}}
-	node, err := h.admin.CoreV1().Nodes().Create(ctx, node, metav1.CreateOptions{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	// The node controller would take up to 5 s to remove the taint of a new node.
-	if _, err := h.admin.CoreV1().Nodes().Patch(ctx, node.Name, "application/merge-patch+json", []byte(`{"spec":{"taints":null}}`), metav1.PatchOptions{}); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		_ = h.admin.CoreV1().Nodes().Delete(context.WithoutCancel(ctx), node.Name, metav1.DeleteOptions{})
-	})
+	node := h.addNode(t, namespace, namespace, s.nodeMemory)
 	h.ensureNamespace(ctx, t, namespace)
 	admin = h.terminalOf(t, "admin", "system:masters")
 	user = admin
@@ -249,13 +252,10 @@ func (h *hungry) prepare(t *testing.T, namespace string, s setUp) (admin, user t
 		admin.must(t, "kubectl wait --timeout=60s --for=jsonpath={.status.used} resourcequota/team")
 	}
 	if s.neighbour {
-		h.ensureNamespace(ctx, t, "neighbours")
-		requests := corev1.ResourceRequirements{Requests: corev1.ResourceList{corev1.ResourceMemory: resource.MustParse("100Mi")}}
-		pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: namespace},
-			Spec: corev1.PodSpec{NodeName: node.Name, Containers: []corev1.Container{{Name: "app", Image: "app.invalid/app", Resources: requests}}}}
-		if _, err := h.admin.CoreV1().Pods("neighbours").Create(ctx, pod, metav1.CreateOptions{}); err != nil {
-			t.Fatal(err)
-		}
+		h.addNeighbour(t, node, corev1.Container{Resources: corev1.ResourceRequirements{Requests: corev1.ResourceList{corev1.ResourceMemory: resource.MustParse("100Mi")}}})
+	}
+	if s.portTaken {
+		h.addNeighbour(t, h.addNode(t, namespace+"-large", namespace, "8Gi"), corev1.Container{Ports: []corev1.ContainerPort{{ContainerPort: 8080, HostPort: 8080}}})
 	}
 	apply(s.workload)
 	if strings.Contains(s.workload, "kind: CronJob") {
@@ -266,6 +266,38 @@ func (h *hungry) prepare(t *testing.T, namespace string, s setUp) (admin, user t
 	})
 	h.starved.Store(namespace, true)
 	return admin, user
+}
+
+// addNode creates a node for the pods of a namespace.
+func (h *hungry) addNode(t *testing.T, name, namespace, memory string) *corev1.Node {
+	t.Helper()
+	ctx := t.Context()
+	allocatable := corev1.ResourceList{"cpu": resource.MustParse("4"), "memory": resource.MustParse(memory), "pods": resource.MustParse("20")}
+	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{"for": namespace}},
+		Status: corev1.NodeStatus{Capacity: allocatable, Allocatable: allocatable, Conditions: nodeReady(), NodeInfo: corev1.NodeSystemInfo{KubeletVersion: "v1.37.0"}}}
+	node, err := h.admin.CoreV1().Nodes().Create(ctx, node, metav1.CreateOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	// The node controller would take up to 5 s to remove the taint of a new node.
+	if _, err := h.admin.CoreV1().Nodes().Patch(ctx, node.Name, "application/merge-patch+json", []byte(`{"spec":{"taints":null}}`), metav1.PatchOptions{}); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		_ = h.admin.CoreV1().Nodes().Delete(context.WithoutCancel(ctx), node.Name, metav1.DeleteOptions{})
+	})
+	return node
+}
+
+// addNeighbour binds a pod of another namespace to a node, and names it after that node.
+func (h *hungry) addNeighbour(t *testing.T, node *corev1.Node, container corev1.Container) {
+	t.Helper()
+	h.ensureNamespace(t.Context(), t, "neighbours")
+	container.Name, container.Image = "app", "app.invalid/app"
+	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: node.Name}, Spec: corev1.PodSpec{NodeName: node.Name, Containers: []corev1.Container{container}}}
+	if _, err := h.admin.CoreV1().Pods("neighbours").Create(t.Context(), pod, metav1.CreateOptions{}); err != nil {
+		t.Fatal(err)
+	}
 }
 
 // terminalOf is a user's. Its kubectl works in $NAMESPACE if that is set, and otherwise runs commands as they are.

@@ -20,7 +20,7 @@ const WholeSteps = 16 << 20
 
 // Change is the fix that gives a container these requests and limits. It edits the place that the pod's spec comes from, and has
 // the further steps by which the edit reaches the pod. Where no command can do that, it has the edit and says where to make it.
-// Summary says what the values rest on; [CheckChange] replaces it if it has to lower them.
+// Summary says what the values rest on; [CheckChange] adds a remedy with lower ones if they are rejected.
 func (c *Pod) Change(container, summary string, requests, limits corev1.ResourceList) report.Remedy {
 	return intent{pod: c, want: c.containerChange(container, requests, limits), summary: summary}.remedy()
 }
@@ -127,6 +127,8 @@ type intent struct {
 	allReplicas    bool
 	// ownRequest: the request must be written in the template, so that it does not default to the new limit.
 	ownRequest bool
+	// policies replace those of the namespace, for a fix that edits them too.
+	policies *policies
 }
 
 // delivery is how the fix produces a pod that has it.

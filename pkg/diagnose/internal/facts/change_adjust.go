@@ -3,9 +3,11 @@ package facts
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"sort"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
@@ -14,32 +16,67 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// CheckChange checks a remedy of [Pod.Change] or its kin, and returns it with its outcome: as it was, adjusted to the largest
-// values that are accepted, or without steps if none are. Other remedies are returned as they are.
-func CheckChange(r report.Remedy, kubelet Kubelet) report.Remedy {
+// CheckChange records the outcome of a remedy of [Pod.Change] or its kin. If that remedy does not pass, what would comes
+// before it: the largest values that are accepted, and the same values with a raised LimitRange or ResourceQuota.
+// Other remedies are returned as they are.
+func CheckChange(r report.Remedy, kubelet Kubelet) []report.Remedy {
 	in, ok := r.Intent.(*intent)
 	r.Intent = nil
 	if !ok || in.pod.Snap == nil {
-		return r
+		return []report.Remedy{r}
 	}
 	first := in.judge(kubelet)
 	if first.plan.delivery == unknownDelivery {
-		r.Check = first.unchecked
-		return r
+		if first.unchecked != nil {
+			r.Check = first.outcome(r.Check)
+		}
+		return []report.Remedy{r}
 	}
-	v, bound := adjuster{kubelet}.settle(first)
-	if v.rejected != nil {
-		return rejectedRemedy(v)
+	return append(adjuster{kubelet}.alternatives(r, first), first.recorded(r))
+}
+
+// alternatives are the remedies that pass where the one that a rule asked for does not, the better first.
+func (a adjuster) alternatives(asked report.Remedy, first verdict) []report.Remedy {
+	v, bound := a.settle(first)
+	var out []report.Remedy
+	if v.rejected == nil && bound != nil {
+		out = append(out, v.adjusted(bound))
 	}
-	if bound != nil {
-		r = v.plan.remedy() // what the rule added is about the values that it asked for
-		r.Short = v.intent.shortFix(v.plan)
+	fullSize := v.rejected == nil && equality.Semantic.DeepEqual(v.intent.want, first.intent.want)
+	if fullSize || first.rejected == nil {
+		return out
 	}
-	r.Summary = sentences(r.Summary, v.qosChange())
-	r.Check = &report.Check{Outcome: report.Admissible, Detail: report.PassedText(v.passed)}
-	if bound != nil {
+	raising, mayEdit, ok := a.raisingPolicy(asked, first)
+	switch {
+	case !ok && len(out) == 0:
+		return []report.Remedy{{Summary: v.precondition()}}
+	case !ok:
+		return out
+	case len(out) == 0 || mayEdit && !v.doubles(bound):
+		return append([]report.Remedy{raising}, out...)
+	}
+	_, _, wanted := first.intent.raises(bound.Resource)
+	amount := quantity(bound.Resource, wanted)
+	out[0].Summary = sentences(out[0].Summary, fmt.Sprintf("If that is not enough, %s and set %s.", raising.Short, &amount))
+	return append(out, raising)
+}
+
+// adjusted is the remedy of a verdict that differs from what the rule asked for, because of a bound.
+func (v verdict) adjusted(bound *policy.Violation) report.Remedy {
+	r := v.plan.remedy() // what the rule added is about the values that it asked for
+	r.Short = v.intent.shortFix(v.plan)
+	if r = v.recorded(r); r.Check.Outcome == report.Admissible {
 		r.Check.Reason, r.Check.Detail = bound.Reason, sentences(r.Check.Detail, "Adjusted: "+bound.String()+".")
 	}
+	return r
+}
+
+// recorded is the remedy with the verdict as its check. It has no command if that would do harm.
+func (v verdict) recorded(r report.Remedy) report.Remedy {
+	if v.rejected != nil {
+		return report.Remedy{Summary: r.Summary, Check: &report.Check{Outcome: report.Fails, Reason: v.rejected.Reason, Detail: sentence(v.rejected)}}
+	}
+	r.Summary = sentences(r.Summary, v.qosChange())
 	if v.unplaced != nil {
 		needs := "another"
 		if v.tooLarge {
@@ -47,15 +84,33 @@ func CheckChange(r report.Remedy, kubelet Kubelet) report.Remedy {
 		}
 		r.Summary = sentences(r.Summary, fmt.Sprintf("The new pod needs %s node: %s.", needs, v.unplaced))
 		v.unchecked = notChecked(NeedsAnotherNode, "The new pod fits on none of the nodes that were read.")
-		if (!v.oldStays || v.tooLarge) && !in.pod.provisioned() {
+		if (!v.oldStays || v.tooLarge) && !v.intent.pod.provisioned() {
 			// The command would remove the old pod for one that may stay Pending, or start a rollout that cannot finish.
 			r.Summary = sentences(r.Summary, fmt.Sprintf("Once there is one, set %s.", v.intent.want))
 			r.Steps = r.Steps.Manual()
 		}
 	}
-	outcome := *cmp.Or(v.unchecked, r.Check)
-	outcome.Passed, r.Check = v.passed, &outcome
+	r.Check = v.outcome(r.Check)
 	return check.Spelled(r)
+}
+
+// outcome is the check of a pod that nothing rejects. byRule is what the rule's own replay found, nil if it ran none: a cure
+// that it simulated on this node stays one, whatever else could not be checked.
+func (v verdict) outcome(byRule *report.Check) *report.Check {
+	out := *cmp.Or(v.unchecked, &report.Check{Outcome: report.Admissible})
+	out.Passed = v.passed
+	if byRule != nil && byRule.Outcome == report.Clears && v.unplaced == nil && !v.notReplayed {
+		out.Outcome = report.Clears
+		for _, name := range byRule.Passed {
+			if !slices.Contains(out.Passed, name) {
+				out.Passed = append(slices.Clip(out.Passed), name)
+			}
+		}
+	}
+	if out.Outcome != report.NotChecked {
+		out.Detail = sentences(report.PassedText(out.Passed), out.Detail)
+	}
+	return &out
 }
 
 // provisioned reports whether Karpenter manages the pod's node, and so adds one for a pod that fits nowhere.
@@ -63,23 +118,23 @@ func (c *Pod) provisioned() bool {
 	return c.Node.Object != nil && c.Node.Object.Labels[karpenter.NodePoolLabel] != ""
 }
 
-func rejectedRemedy(v verdict) report.Remedy {
+// precondition says what has to change before a rejected fix can pass.
+func (v verdict) precondition() string {
 	next := "recreate the pod"
 	if !v.plan.applies.Empty() {
 		next = "set " + v.plan.applies.String()
 	}
 	first := "Change that first"
 	switch v.rejected.Reason {
-	case NodeAllocatable, KubeletRejects:
+	case NodeAllocatable, HostPortInUse, PodAntiAffinity, KubeletRejects:
 		first = "Free resources on that node or use another"
 	case policy.QuotaExceeded:
 		first = "Raise the quota first"
 	}
-	summary := fmt.Sprintf("%s %s, then %s.", sentence(v.rejected), first, next)
 	if v.intent.want.Empty() {
-		summary = sentences(v.intent.summary, "A new pod would be rejected now:", v.rejected.String()+".")
+		return sentences(v.intent.summary, "A new pod would be rejected now:", v.rejected.String()+".")
 	}
-	return report.Remedy{Summary: summary, Check: &report.Check{Outcome: report.Fails, Reason: v.rejected.Reason, Detail: sentence(v.rejected)}}
+	return fmt.Sprintf("%s %s, then %s.", sentence(v.rejected), first, next)
 }
 
 // adjuster looks for the nearest fix that is accepted.

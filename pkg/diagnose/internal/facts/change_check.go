@@ -50,6 +50,8 @@ type verdict struct {
 	oldStays bool
 	// tooLarge: none of those nodes could take it even if it ran only its daemons.
 	tooLarge bool
+	// notReplayed: a kubelet's managers may still reject the pod.
+	notReplayed bool
 	// passed are the checks that ran on data that was read, and accepted the pod.
 	passed    []report.CheckName
 	unchecked *report.Check
@@ -63,6 +65,9 @@ func (in intent) judge(kubelet Kubelet) verdict {
 		return v
 	}
 	ns := policiesOf(c)
+	if in.policies != nil {
+		ns = *in.policies
+	}
 	v.unchecked = cmp.Or(ns.unread, v.unchecked)
 	v.result = c.resultOf(v.plan, ns.ranges)
 	r := c.replacement(v.plan, v.result)
@@ -173,7 +178,7 @@ func (c *Pod) replacement(p plan, result *corev1.Pod) policy.Replacement {
 	switch {
 	case p.delivery == byRollout:
 		if r.Created, r.Removed, r.Surge = workloadOf(c).counts(); r.Surge {
-			r.Removed--
+			r.Removed, r.Recurs = r.Removed-1, true
 		}
 	case p.delivery == asCopy:
 		r.Surge = Active(c.Object)
@@ -194,6 +199,7 @@ func (v *verdict) admit(kubelet Kubelet) {
 		deleted = nil
 	}
 	if fit, known := c.fitOn(c.Node.Object, c.Object); known && len(Filter(v.result, fit)) > 0 || v.plan.delivery == asCopy && v.plan.node == "" {
+		v.notReplayed = true
 		v.unchecked = cmp.Or(v.unchecked, notChecked(KubeletStateUnreadable, "The new pod goes to another node, whose kubelet was not replayed."))
 		return
 	}
@@ -202,7 +208,8 @@ func (v *verdict) admit(kubelet Kubelet) {
 		rejection, err = kubelet(c.Node, v.result, deleted)
 	}
 	if err != nil {
-		v.unchecked = cmp.Or(v.unchecked, notChecked(KubeletStateUnreadable, "The kubelet of %s cannot be replayed without its configuration, topology and checkpoints.", c.Node.Name))
+		v.notReplayed = true
+		v.unchecked = cmp.Or(v.unchecked, notChecked(KubeletStateUnreadable, "The kubelet of %s cannot be replayed without its configuration, topology, checkpoints and devices.", c.Node.Name))
 	} else if rejection != "" {
 		name := corev1.ResourceCPU
 		if _, cpu := merged(v.intent.want.Own.Requests, v.intent.want.Pod.Requests)[name]; !cpu {

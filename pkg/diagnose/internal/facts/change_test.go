@@ -99,7 +99,7 @@ func copied(spec string) string {
 	return `create Pod/web-0-2 {"metadata":{"name":"web-0-2"},"spec":` + spec + `}`
 }
 
-func (s scene) remedy(t *testing.T) report.Remedy {
+func (s scene) remedies(t *testing.T) []report.Remedy {
 	t.Helper()
 	pod := fmt.Sprintf(`{metadata: {%s namespace: shop, name: web-0, uid: u0}, spec: {%s nodeName: "n", containers: [{name: app, ports: [%s], resources: %s}]}, status: {%s conditions: [{type: Ready, status: "%s"}]}}`,
 		s.metadata, s.spec, s.ports, cmp.Or(s.resources, burstable), s.status, map[bool]string{true: "True", false: "False"}[s.ready])
@@ -145,7 +145,14 @@ func runScenes(t *testing.T, scenes map[string]scene) {
 	t.Helper()
 	for name, s := range scenes {
 		t.Run(name, func(t *testing.T) {
-			r := s.remedy(t)
+			all := s.remedies(t)
+			r, asked := all[0], all[len(all)-1]
+			if len(all) > 1 && asked.Check.Outcome == report.Admissible {
+				t.Errorf("alternatives to a remedy that passes: %+v", all)
+			}
+			if r.Check == nil && len(all) > 1 { // it says what the one that failed needs
+				r.Check = asked.Check
+			}
 			var edits []string
 			for _, e := range r.Steps.Edits() {
 				target := strings.TrimSuffix(e.Kind+"/"+e.Name+"/"+e.Subresource, "/")
@@ -281,6 +288,18 @@ func TestChangeIsChecked(t *testing.T) {
 	ranged := func(item string) map[string]string { return with("", burstable, "limitranges", caps(item)) }
 	quoted := func(spec, quota string) map[string]string { return with(spec, burstable, "resourcequotas", quota) }
 	to := func(resources string) []string { return []string{inTemplate("Deployment", resources)} }
+	// viewer may change workloads, but no policy.
+	viewer := func(lists map[string]string) map[string]string {
+		lists[reviews] = `{spec: {namespace: shop}, status: {resourceRules: [{apiGroups: [apps], resources: ["*"], verbs: ["*"]}]}}`
+		return lists
+	}
+	raiseMax := func(kind, to string) string {
+		return `json LimitRange/caps [{"op":"test","path":"/spec/limits/0/type","value":"` + kind + `"},{"op":"replace","path":"/spec/limits/0/max/memory","value":"` + to + `"}]`
+	}
+	raiseQuota := func(key, to string) string {
+		return `merge ResourceQuota/team {"spec":{"hard":{"` + key + `":"` + to + `"}}}`
+	}
+	quadruple := func(c *facts.Pod) report.Remedy { return c.Change("app", "", nil, amounts("memory", "1Gi")) }
 	const someNamespaces = `[{"path":"cluster/limitranges.json","reason":"Refused"}]`
 	const used = "limits.memory: 256Mi"
 	moreCPUs := func(c *facts.Pod) report.Remedy { return c.Change("app", "", nil, amounts("cpu", "7")) }
@@ -291,12 +310,17 @@ func TestChangeIsChecked(t *testing.T) {
 		return "", nil
 	}
 	scenes := map[string]scene{
-		"max":                  {lists: ranged(`{type: Container, max: {memory: 384Mi}}`), edits: to(limit("384Mi")), command: true, outcome: "admissible/LimitRangeMax", says: "384Mi, the most that LimitRange caps"},
-		"max is reached":       {lists: ranged(`{type: Container, max: {memory: 260Mi}}`), outcome: "fails/LimitRangeMax", says: "260Mi"},
-		"max of the pod":       {lists: ranged(`{type: Pod, max: {memory: 400Mi}}`), spec: `initContainers: [{name: log, restartPolicy: Always, resources: {limits: {memory: 50Mi}}}],`, edits: to(limit("350Mi")), command: true, outcome: "admissible/LimitRangeMax"},
+		"max":                   {lists: ranged(`{type: Container, max: {memory: 384Mi}}`), edits: append([]string{raiseMax("Container", "512Mi")}, to(limit("512Mi"))...), command: true},
+		"max still doubles":     {lists: ranged(`{type: Container, max: {memory: 600Mi}}`), ask: quadruple, edits: to(limit("600Mi")), command: true, outcome: "admissible/LimitRangeMax", says: "1Gi"},
+		"max is not the user's": {lists: viewer(ranged(`{type: Container, max: {memory: 384Mi}}`)), edits: to(limit("384Mi")), command: true, outcome: "admissible/LimitRangeMax", says: "384Mi, the most that LimitRange caps"},
+		"max is reached":        {lists: viewer(ranged(`{type: Container, max: {memory: 260Mi}}`)), edits: append([]string{raiseMax("Container", "512Mi")}, to(limit("512Mi"))...), says: "administrator"},
+		"max is from Helm": {lists: with("", burstable, "limitranges", strings.Replace(caps(`{type: Container, max: {memory: 260Mi}}`), "name:", "labels: {app.kubernetes.io/managed-by: Helm}, name:", 1)),
+			edits: append([]string{raiseMax("Container", "512Mi")}, to(limit("512Mi"))...), says: "Helm"},
+		"max of the pod": {lists: ranged(`{type: Pod, max: {memory: 400Mi}}`), spec: `initContainers: [{name: log, restartPolicy: Always, resources: {limits: {memory: 50Mi}}}],`,
+			edits: append([]string{raiseMax("Pod", "562Mi")}, to(limit("512Mi"))...), command: true},
 		"min of another":       {lists: ranged(`{type: Container, min: {cpu: 100m}}`), outcome: "fails/LimitRangeMin"},
 		"ratio":                {lists: ranged(`{type: Container, maxLimitRequestRatio: {memory: 3}}`), edits: to(both("171Mi", "512Mi")), command: true, outcome: "admissible/LimitRangeRatio", says: "171Mi"},
-		"ratio and max":        {lists: ranged(`{type: Container, max: {memory: 400Mi}, maxLimitRequestRatio: {memory: 2}}`), edits: to(both("200Mi", "400Mi")), command: true, outcome: "admissible/LimitRangeMax"},
+		"ratio and max":        {lists: viewer(ranged(`{type: Container, max: {memory: 400Mi}, maxLimitRequestRatio: {memory: 2}}`)), edits: to(both("200Mi", "400Mi")), command: true, outcome: "admissible/LimitRangeMax"},
 		"other namespace":      {lists: with("", burstable, "limitranges", strings.Replace(caps(`{type: Container, max: {memory: 1Mi}}`), "shop", "other", 1)), edits: to(limit("512Mi")), command: true},
 		"unreadable":           {lists: with("", burstable, "limitranges", "-"), edits: to(limit("512Mi")), command: true, outcome: "notChecked/LimitRangeUnreadable"},
 		"namespace was listed": {gaps: someNamespaces, lists: with("", burstable, reviews, `{spec: {namespace: shop}}`), edits: to(limit("512Mi")), command: true},
@@ -305,14 +329,14 @@ func TestChangeIsChecked(t *testing.T) {
 		"defaults change the QoS class": {lists: with("", "{}", "limitranges", caps(`{type: Container, default: {cpu: 1, memory: 256Mi}, defaultRequest: {cpu: 1, memory: 128Mi}}`)),
 			resources: `{requests: {cpu: 1, memory: 128Mi}, limits: {cpu: 1, memory: 256Mi}}`, edits: to(limit("512Mi")), command: true, says: "from Burstable to Guaranteed"},
 
-		"quota, Recreate": {lists: quoted(recreate, team("", "limits.memory: 400Mi", used)), edits: to(limit("400Mi")), command: true, outcome: "admissible/QuotaExceeded", says: "400Mi"},
-		"quota, surge":    {lists: quoted("", team("", "limits.memory: 700Mi", used)), edits: to(limit("444Mi")), command: true, outcome: "admissible/QuotaExceeded"},
-		"quota, no surge": {lists: quoted("", team("", "limits.memory: 400Mi", used)), outcome: "fails/QuotaExceeded", says: "768Mi"},
-		"quota, replicas": {lists: quoted("replicas: 4,", team("", "limits.memory: 1600Mi", "limits.memory: 1Gi")), edits: to(limit("400Mi")), command: true, outcome: "admissible/QuotaExceeded"},
-		"quota of pods":   {lists: quoted("", team("", "pods: 1", "pods: 1")), outcome: "fails/QuotaExceeded"},
-		"quota wants CPU": {lists: quoted(recreate, team("", "limits.cpu: 9", "limits.cpu: 0")), outcome: "fails/QuotaNeedsValue"},
-		"other scope":     {lists: quoted("", team("scopes: [Terminating],", "limits.memory: 1Mi", used)), edits: to(limit("512Mi")), command: true},
-		"priority class": {spec: "priorityClassName: high,", outcome: "fails/QuotaExceeded",
+		"quota, Recreate":       {lists: viewer(quoted(recreate, team("", "limits.memory: 400Mi", used))), edits: to(limit("400Mi")), command: true, outcome: "admissible/QuotaExceeded", says: "400Mi"},
+		"quota, the next surge": {lists: viewer(quoted("", team("", "limits.memory: 700Mi", used))), edits: to(limit("350Mi")), command: true, outcome: "admissible/QuotaExceeded"},
+		"quota, no surge":       {lists: quoted("", team("", "limits.memory: 400Mi", used)), edits: append([]string{raiseQuota("limits.memory", "1Gi")}, to(limit("512Mi"))...), command: true},
+		"quota, replicas":       {lists: viewer(quoted("replicas: 4,", team("", "limits.memory: 1600Mi", "limits.memory: 1Gi"))), edits: to(limit("400Mi")), command: true, outcome: "admissible/QuotaExceeded"},
+		"quota of pods":         {lists: quoted("", team("", "pods: 1", "pods: 1")), edits: append([]string{raiseQuota("pods", "2")}, to(limit("512Mi"))...), command: true},
+		"quota wants CPU":       {lists: quoted(recreate, team("", "limits.cpu: 9", "limits.cpu: 0")), outcome: "fails/QuotaNeedsValue"},
+		"other scope":           {lists: quoted("", team("scopes: [Terminating],", "limits.memory: 1Mi", used)), edits: to(limit("512Mi")), command: true},
+		"priority class": {spec: "priorityClassName: high,", edits: append([]string{raiseQuota("limits.memory", "1Gi")}, to(limit("512Mi"))...), command: true,
 			lists: quoted("", team("scopeSelector: {matchExpressions: [{scopeName: PriorityClass, operator: In, values: [high]}]},", "limits.memory: 256Mi", used))},
 
 		"node bounds Recreate": {resources: guaranteed, nodeMemory: "300Mi", lists: with(recreate, guaranteed, "pods", ""), edits: to(both("300Mi", "300Mi")), command: true, outcome: "admissible/NodeAllocatable"},
@@ -372,6 +396,20 @@ func TestOnlyChecksThatRanAreNamed(t *testing.T) {
 		"static policy": {metadata: ofDeployment, resources: guaranteed, lists: deployment, configz: `"cpuManagerPolicy":"static"`, kubelet: admits, edits: raised, command: true,
 			passed: []report.CheckName{ranges, quotas, report.CheckScheduler, report.CheckKubeletManagers}},
 	})
+}
+
+// If the edit of the policy is forbidden, a second line would stop the only pod for one that is rejected.
+func TestRaisedPolicyIsSafeToPaste(t *testing.T) {
+	for review, commands := range map[string]int{"": 1, `{spec: {namespace: shop}, status: {resourceRules: [{apiGroups: ["*"], resources: ["*"], verbs: ["*"]}]}}`: 2} {
+		all := scene{metadata: ofDeployment, lists: map[string]string{reviews: review, "deployments": web("", "strategy: {type: Recreate},", burstable, ""),
+			"limitranges": caps(`{type: Container, max: {memory: 300Mi}}`)}}.remedies(t)
+		if got := len(strings.Split(all[0].Command, "\n")); got != commands || len(all[0].Edits) != 2 || all[0].Edits[0].Kind != "LimitRange" {
+			t.Errorf("want %d commands and both edits, got %+v", commands, all[0])
+		}
+		if len(all) != 3 || all[1].Check.Reason != "LimitRangeMax" || all[2].Check.Outcome != report.Fails {
+			t.Errorf("want the lowered fix next, and the one that failed last: %+v", all)
+		}
+	}
 }
 
 func TestRestart(t *testing.T) {

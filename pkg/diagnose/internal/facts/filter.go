@@ -9,6 +9,8 @@ import (
 	scheduling "k8s.io/component-helpers/scheduling/corev1"
 	"k8s.io/component-helpers/scheduling/corev1/nodeaffinity"
 	"k8s.io/klog/v2"
+
+	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
 // Predicate is one filter of the scheduler or the kubelet, named as in their messages.
@@ -23,6 +25,14 @@ const (
 	NodePorts        Predicate = "NodePorts"
 	TaintToleration  Predicate = "TaintToleration"
 	InterPodAffinity Predicate = "InterPodAffinity" // scheduler only
+)
+
+// Reasons of a pod that never fits a machine type, as opposed to one that does not fit a node now.
+const (
+	// ExceedsAllocatable: it requests more than the node has left after its daemons.
+	ExceedsAllocatable report.Reason = "ExceedsAllocatable"
+	// ExceedsNUMANode: no NUMA node has what it needs, even on an empty node.
+	ExceedsNUMANode report.Reason = "ExceedsNUMANode"
 )
 
 // Misfit is one reason why a node does not take a pod.

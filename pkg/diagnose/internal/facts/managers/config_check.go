@@ -20,6 +20,9 @@ const (
 	KubeletWouldNotStart report.Reason = "KubeletWouldNotStart"
 )
 
+// PodWouldBeRejected is the reason of a fix that fails because the kubelet rejects the resulting pod.
+const PodWouldBeRejected report.Reason = "PodWouldBeRejected"
+
 // NotChecked is the outcome of a replay that did not confirm a fix.
 func NotChecked(reason report.Reason, detail string) *report.Check {
 	return &report.Check{Outcome: report.NotChecked, Reason: reason, Detail: detail}

@@ -76,6 +76,9 @@ func (m CPUMap) Figure(node topology.NUMANode) report.Figure {
 	return f
 }
 
+// Free is how many CPUs of a NUMA node are neither reserved nor exclusive.
+func (m CPUMap) Free(node topology.NUMANode) int { return m.unassigned(node.CPUs).Size() }
+
 // unassigned are the CPUs of a set that are neither reserved nor exclusive.
 func (m CPUMap) unassigned(cpus cpuset.Set) cpuset.Set {
 	for _, h := range m.holders {

@@ -12,7 +12,7 @@ import (
 // LimitRanges checks a defaulted pod against the LimitRanges of its namespace.
 func LimitRanges(pod *corev1.Pod, ranges []corev1.LimitRange) *Violation {
 	for i := range ranges {
-		for _, item := range ranges[i].Spec.Limits {
+		for index, item := range ranges[i].Spec.Limits {
 			var subjects []corev1.ResourceRequirements
 			per := "container"
 			switch item.Type {
@@ -27,6 +27,9 @@ func LimitRanges(pod *corev1.Pod, ranges []corev1.LimitRange) *Violation {
 			for _, r := range subjects {
 				if v := outside(item, r); v != nil {
 					v.By, v.Detail = "LimitRange "+ranges[i].Name, v.Detail+" per "+per
+					if b := v.Bound; b != nil {
+						b.Kind, b.Meta, b.item, b.itemType = limitRangeKind, &ranges[i].ObjectMeta, index, item.Type
+					}
 					return v
 				}
 			}
@@ -46,7 +49,11 @@ func outside(item corev1.LimitRangeItem, r corev1.ResourceRequirements) *Violati
 	for _, name := range sorted(item.Max) {
 		most, request := item.Max[name], r.Requests[name]
 		if limit, limited := r.Limits[name]; !limited || limit.Cmp(most) > 0 || request.Cmp(most) > 0 {
-			return &Violation{Reason: LimitRangeMax, Resource: name, Detail: fmt.Sprintf("requires a %s limit of at most %s", name, &most)}
+			v := &Violation{Reason: LimitRangeMax, Resource: name, Detail: fmt.Sprintf("requires a %s limit of at most %s", name, &most)}
+			if limit.Cmp(most) > 0 {
+				v.Bound = &Bound{Key: name, Now: most, Needed: limit}
+			}
+			return v
 		}
 	}
 	for _, name := range sorted(item.MaxLimitRequestRatio) {

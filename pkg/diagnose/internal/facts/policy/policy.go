@@ -30,6 +30,8 @@ type Violation struct {
 	By string
 	// Detail continues a sentence that starts with By: "allows at most 384Mi of memory per container".
 	Detail string
+	// Bound is set if a higher maximum in a LimitRange or ResourceQuota would admit the pod.
+	Bound *Bound
 }
 
 // String is the sentence without its full stop.
@@ -57,7 +59,7 @@ func Validate(pod *corev1.Pod) *Violation {
 		for _, name := range sorted(c.Resources.Requests) {
 			request := c.Resources.Requests[name]
 			if limit, ok := c.Resources.Limits[name]; ok && request.Cmp(limit) > 0 {
-				return &Violation{RequestAboveLimit, name, "the API server", fmt.Sprintf("rejects a %s request of %s above the limit of %s in container %s", name, &request, &limit, c.Name)}
+				return &Violation{Reason: RequestAboveLimit, Resource: name, By: "the API server", Detail: fmt.Sprintf("rejects a %s request of %s above the limit of %s in container %s", name, &request, &limit, c.Name)}
 			}
 		}
 	}
@@ -68,7 +70,7 @@ func Validate(pod *corev1.Pod) *Violation {
 	for _, shared := range []corev1.ResourceList{pod.Spec.Resources.Requests, pod.Spec.Resources.Limits} {
 		for _, name := range sorted(shared) {
 			if most, asked := shared[name], sum[name]; asked.Cmp(most) > 0 {
-				return &Violation{RequestAboveLimit, name, "the API server", fmt.Sprintf("rejects container requests of %s %s above the pod's %s", &asked, name, &most)}
+				return &Violation{Reason: RequestAboveLimit, Resource: name, By: "the API server", Detail: fmt.Sprintf("rejects container requests of %s %s above the pod's %s", &asked, name, &most)}
 			}
 		}
 	}

@@ -18,6 +18,8 @@ type Replacement struct {
 	Removed, Created int
 	// Surge: an old pod stays until its replacement is ready.
 	Surge bool
+	// Recurs: every later rollout surges too, and then the pod that stays has the new size.
+	Recurs bool
 	// InPlace: the pod is resized, and only an increase is charged.
 	InPlace bool
 }
@@ -40,7 +42,7 @@ func Quotas(r Replacement, quotas []corev1.ResourceQuota) *Violation {
 		for _, key := range sorted(hard) {
 			name := corev1.ResourceName(strings.TrimPrefix(strings.TrimPrefix(string(key), "requests."), "limits."))
 			if c := lacking(r.New, key, name); c != "" {
-				return &Violation{QuotaNeedsValue, name, "ResourceQuota " + q.Name, fmt.Sprintf("requires %s in container %s", key, c)}
+				return &Violation{Reason: QuotaNeedsValue, Resource: name, By: "ResourceQuota " + q.Name, Detail: fmt.Sprintf("requires %s in container %s", key, c)}
 			}
 			each := after[key]
 			if each.IsZero() || r.InPlace && each.Cmp(before[key]) <= 0 {
@@ -53,12 +55,19 @@ func Quotas(r Replacement, quotas []corev1.ResourceQuota) *Violation {
 			if needed.Sign() < 0 {
 				needed = resource.Quantity{}
 			}
+			if r.Recurs && each.Cmp(before[key]) > 0 && inScope(r.Old, q) {
+				needed.Add(each)
+				needed.Sub(before[key])
+			}
 			if needed.Add(times(each, r.Created)); needed.Cmp(most) > 0 {
 				detail := fmt.Sprintf("allows %s of %s, and the namespace would use %s", &most, key, &needed)
-				if r.Surge {
+				if r.Recurs {
+					detail += " with the surge pod of a rollout"
+				} else if r.Surge {
 					detail += " while the old pod still runs"
 				}
-				return &Violation{QuotaExceeded, name, "ResourceQuota " + q.Name, detail}
+				return &Violation{Reason: QuotaExceeded, Resource: name, By: "ResourceQuota " + q.Name, Detail: detail,
+					Bound: &Bound{Kind: quotaKind, Meta: &q.ObjectMeta, Key: key, Now: most, Needed: needed}}
 			}
 		}
 	}

@@ -55,6 +55,8 @@ type admissionReplay struct {
 	// present is what remedies are run on then.
 	past    bool
 	present *managers.ReplayInput
+	// offered are the candidates of a rejected pod, each with its outcome.
+	offered []report.Remedy
 }
 
 // try admits a pod now. It is an error if the kubelet would not start.
@@ -80,18 +82,27 @@ func admit(m managers.ReplayInput, n *node.Node, pod node.Pod) *admissionReplay 
 	return a
 }
 
-// admits says whether a pod would be admitted by the managers of m; false too
-// where no more may be run.
-func admits(m managers.ReplayInput, pod node.Pod) bool {
+// managersAdmit replays a pod, and gives the reason of a rejection. The answer is Unknown if the replay cannot run.
+func managersAdmit(m managers.ReplayInput, pod node.Pod) (answer facts.Answer, rejection string) {
 	if !m.Budget.Spend(m.Config) {
-		return false
+		return facts.Unknown, ""
 	}
 	n, err := m.Start()
 	if err != nil {
-		return false
+		return facts.Unknown, ""
 	}
-	result, err := n.Admit(pod, nil)
-	return err == nil && result.Admit
+	switch result, err := n.Admit(pod, nil); {
+	case err != nil:
+		return facts.No, check.Clip(err.Error())
+	case !result.Admit:
+		return facts.No, result.Reason
+	}
+	return facts.Yes, ""
+}
+
+func admits(m managers.ReplayInput, pod node.Pod) bool {
+	answer, _ := managersAdmit(m, pod)
+	return answer == facts.Yes
 }
 
 // refusals explain why the managers refused a pod: the code of the refusal

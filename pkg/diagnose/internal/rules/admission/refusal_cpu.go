@@ -35,8 +35,13 @@ func (n *nodeView) smtRefused(a *admissionReplay, smt cpumanager.SMTAlignmentErr
 		f.Headline = fmt.Sprintf("requests %s, but full-pcpus-only needs a multiple of %d", check.Plural(smt.Requested, "CPU"), per)
 		f.Figures = []report.Figure{report.FigureCause.Row(fmt.Sprintf("%s assigns only whole cores (full-pcpus-only)", n.Name))}
 		f.Arithmetic = fmt.Sprintf("%d mod %d = %d, not 0", smt.Requested, per, smt.Requested%per)
-		for _, size := range []int{less, more} {
-			f.Remedies = append(f.Remedies, a.requestRemedy(n, container, corev1.ResourceCPU, cpuQuantity(size))...)
+		if anyUsable(a.offered) {
+			return f
+		}
+		if len(a.offered) == 0 { // the pod is from a file, or its status has no figures
+			for _, size := range []int{less, more} {
+				f.Remedies = append(f.Remedies, a.requestRemedy(n, container, corev1.ResourceCPU, cpuQuantity(size))...)
+			}
 		}
 		if fraction := (smt.Requested-1)*1000 + 999; len(f.Remedies) == 0 {
 			f.Remedies = a.requestRemedy(n, container, corev1.ResourceCPU, milliQuantity(int64(fraction)))

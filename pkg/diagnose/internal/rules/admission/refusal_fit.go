@@ -42,11 +42,12 @@ func (c *podView) fitRefused() []report.Finding {
 			first := misfits[i]
 			rest := slices.Delete(slices.Clone(misfits), i, i+1)
 			f := c.host.fitRefusal(append([]misfit{first}, rest...), pod, c.Subject(""), source)
+			search := elsewhere(c.Pod)
 			if r, ok := c.neverFits(&f, first); ok {
-				f.Remedies = []report.Remedy{r}
+				f.Remedies, search = []report.Remedy{r}, onLargerNode(c.Pod)
 			}
 			if !c.notElsewhere(first) {
-				f.Remedies = append(f.Remedies, elsewhere(c.Pod))
+				f.Remedies = append(f.Remedies, search)
 			}
 			return []report.Finding{f}
 		}
@@ -79,6 +80,9 @@ func (c *podView) fitRefused() []report.Finding {
 	}
 
 	f.Remedies = []report.Remedy{c.elsewhere(makeRoom)}
+	if short, ok := ReadShortage(s.Message); ok && short.Capacity > 0 && short.Requested > short.Capacity {
+		f.Reason, f.ShortFix, f.Remedies = facts.ExceedsAllocatable, largerMachine, []report.Remedy{onLargerNode(c.Pod)}
+	}
 	if s.Reason == "OutOfpods" {
 		f.Remedies[0].Summary += " Or raise maxPods on this node."
 	}
@@ -127,15 +131,26 @@ func (c *podView) notElsewhere(m misfit) bool {
 	return m.reason == "TaintToleration" || m.reason == "PodOSNotSupported" || strings.HasPrefix(string(m.resource), corev1.ResourceHugePagesPrefix) && m.allocatable == 0
 }
 
-// neverFits speaks of a pod that asks for more than its node has for pods at all: an only
-// container that asks is to ask for what is left.
+// neverFits explains a pod that requests more than its node has left after its daemons. If only one container has a
+// request, the remedy lowers that to what is free.
 func (c *podView) neverFits(f *report.Finding, m misfit) (report.Remedy, bool) {
-	left := m.allocatable - m.used
-	if m.resource != corev1.ResourceCPU && m.resource != corev1.ResourceMemory || m.requested <= m.allocatable || left <= 0 {
+	if m.resource != corev1.ResourceCPU && m.resource != corev1.ResourceMemory {
 		return report.Remedy{}, false
 	}
-	f.Headline = fmt.Sprintf("requests %s, but allocatable on %s is only %s", sizeText(m.resource, resource.MustParse(m.amount(m.requested))), c.Node.Name, m.amount(m.allocatable))
-	f.Reason, f.ShortFix = "ExceedsAllocatable", "lower the request"
+	most := facts.KubeletFit(c.Node.Object, c.host.others(c.Object), c.managers.CountedRequests).Emptied().Free(m.resource)
+	if m.requested <= most || most <= 0 {
+		return report.Remedy{}, false
+	}
+	requested := sizeText(m.resource, resource.MustParse(m.amount(m.requested)))
+	f.Headline = fmt.Sprintf("requests %s, but allocatable on %s is only %s", requested, c.Node.Name, m.amount(m.allocatable))
+	if m.requested <= m.allocatable {
+		f.Headline = check.Headline(fmt.Sprintf("requests %s, but the daemons on %s leave only %s", requested, c.Node.Name, m.rounded(most)))
+	}
+	f.Reason, f.ShortFix = facts.ExceedsAllocatable, "lower the request"
+	left := m.allocatable - m.used
+	if left <= 0 {
+		return report.Remedy{Summary: fmt.Sprintf("Use a larger node, or request at most %s of %s and free that much.", m.rounded(most), m.resource)}, true
+	}
 	var asking []facts.Container
 	for _, k := range c.Containers() {
 		if q, ok := k.Resources.Requests[m.resource]; ok && !q.IsZero() {

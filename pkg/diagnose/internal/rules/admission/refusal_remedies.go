@@ -55,17 +55,31 @@ func requesting(pod *corev1.Pod, container string, name corev1.ResourceName, q r
 	return p
 }
 
-// wouldAdmit says whether managers and the fit check admit a pod once the pods
-// gone have ended. Without the node object the managers alone are asked.
+// admission is the answer of the managers and the fit check once the pods gone have ended. It is Unknown if it depends on
+// devices that were not located. Without the Node object only the managers are asked.
+func (n *nodeView) admission(m managers.ReplayInput, pod node.Pod, gone ...types.UID) (answer facts.Answer, rejection string) {
+	if answer, rejection = managersAdmit(m, n.managers.NewPodDevices(pod, gone...)); answer != facts.Yes {
+		return answer, rejection
+	}
+	if n.Object != nil {
+		if misfits, _ := n.fitCheck(pod.Pod, "", gone...); len(misfits) > 0 {
+			return facts.No, misfits[0].reason
+		}
+	}
+	if n.dependsOnUnlocatedDevices(m, pod.Pod, gone...) {
+		return facts.Unknown, ""
+	}
+	return facts.Yes, ""
+}
+
+func (n *nodeView) dependsOnUnlocatedDevices(m managers.ReplayInput, pod *corev1.Pod, gone ...types.UID) bool {
+	return m.Config.Kubelet.TopologyManagerPolicy != "best-effort" && n.possibilities(m, pod, gone...).open()
+}
+
+// wouldAdmit reports whether the node is known to admit a pod.
 func (n *nodeView) wouldAdmit(m managers.ReplayInput, pod node.Pod, gone ...types.UID) bool {
-	if !admits(m, n.managers.NewPodDevices(pod, gone...)) || m.Config.Kubelet.TopologyManagerPolicy != "best-effort" && n.possibilities(m, pod.Pod, gone...).open() {
-		return false
-	}
-	if n.Object == nil {
-		return true
-	}
-	misfits, _ := n.fitCheck(pod.Pod, "", gone...)
-	return len(misfits) == 0
+	answer, _ := n.admission(m, pod, gone...)
+	return answer == facts.Yes
 }
 
 // requestRemedy is a request with which the pod would be admitted; none if it
@@ -76,10 +90,12 @@ func (a *admissionReplay) requestRemedy(n *nodeView, container string, name core
 		return nil
 	}
 	r := a.resized(container, name, q, fmt.Sprintf("Request %s in container %s, the nearest size that %s admits%s.", sizeText(name, q), container, n.Name, a.whyMore(container, name, q)))
-	r.Effect = replayedEffect
+	if r.Effect = replayedEffect; r.Intent != nil {
+		r.Check = a.admitted()
+	}
 	if name == corev1.ResourceCPU && q.MilliValue()%1000 != 0 {
 		r.Summary = fmt.Sprintf("Request %s in container %s, which then runs in the shared pool.", sizeText(name, q), container)
-		r.Effect = "Simulated: the container runs in the shared pool and the pod is admitted."
+		r.Short, r.Effect = "use the shared pool", "Simulated: the container runs in the shared pool and the pod is admitted."
 	}
 	return []report.Remedy{r}
 }
@@ -160,12 +176,14 @@ func (c *podView) afresh() report.Remedy {
 // AllNodesSelector selects the nodes that can be asked.
 const AllNodesSelector = "kubernetes.io/os=linux"
 
+const askNodesSummary = "Find a node that admits the pod (runs a debug pod on each node)."
+
 // askNodes has the kubelets of all nodes asked about a pod. What their managers have given
 // away only their files tell, which a pod on each node reads. The answer has the command that
 // makes a refused pod where it gets in.
 func askNodes(selector string, what ...string) report.Remedy {
 	return report.Remedy{
-		Summary: "Find a node that admits the pod (runs a debug pod on each node).",
+		Summary: askNodesSummary,
 		Steps:   change.Plugin(slices.Concat([]string{"whatif"}, what, []string{"-l", selector})...),
 	}
 }
@@ -176,9 +194,6 @@ func editsKubelet(r report.Remedy) bool {
 	_, ok := managers.ConfigEdit(r.Steps)
 	return ok
 }
-
-// actsOnPod reports whether a remedy has steps and leaves the kubelet's configuration alone.
-func actsOnPod(r report.Remedy) bool { return len(r.Steps) > 0 && !editsKubelet(r) }
 
 func admittedWithSetting() *report.Check {
 	return &report.Check{Outcome: report.Clears, Detail: "Simulated: the kubelet admits the pod with this setting."}
@@ -258,8 +273,8 @@ func (a *admissionReplay) others() []report.Remedy {
 	return []report.Remedy{{Summary: "Find a node that would admit the pod."}}
 }
 
-// helped gives the findings of a refusal what helps whatever its cause: to make the pod
-// anew where it has room by now, else to look at other nodes.
+// helped completes the remedies of a replayed rejection with those that do not depend on its cause: the candidates, or
+// recreating the pod if it fits by now, and a search for another node.
 func (a *admissionReplay) helped(n *nodeView, findings []report.Finding) []report.Finding {
 	if !a.past || a.object == nil {
 		for i := range findings {
@@ -270,17 +285,28 @@ func (a *admissionReplay) helped(n *nodeView, findings []report.Finding) []repor
 		return findings
 	}
 	now := a.admittedByNow(n)
+	first := now
+	if len(now) == 0 {
+		first = a.offered
+	}
+	never := len(now) == 0 && a.rejectedWhenEmpty(n)
 	for i := range findings {
 		f := &findings[i]
-		f.Remedies = append(slices.Clone(now), f.Remedies...)
-		if len(now) == 0 && !slices.ContainsFunc(f.Remedies, actsOnPod) {
-			// A kubelet setting affects every pod of the node, so it comes last.
-			at := slices.IndexFunc(f.Remedies, editsKubelet)
-			if at < 0 {
-				at = len(f.Remedies)
-			}
-			f.Remedies = slices.Insert(f.Remedies, at, elsewhere(a.object))
+		search := elsewhere(a.object)
+		if never && a.markNeverFits(f) {
+			search = onLargerNode(a.object)
 		}
+		f.Remedies = slices.Concat(first, f.Remedies)
+		// Other nodes have the same cores, as a rule.
+		if len(now) > 0 || f.Reason == notWholeCores && anyUsable(f.Remedies) {
+			continue
+		}
+		// A kubelet setting affects every pod of the node, so it comes last.
+		at := slices.IndexFunc(f.Remedies, editsKubelet)
+		if at < 0 {
+			at = len(f.Remedies)
+		}
+		f.Remedies = slices.Insert(f.Remedies, at, search)
 	}
 	return findings
 }
@@ -299,7 +325,7 @@ func (a *admissionReplay) admittedByNow(n *nodeView) []report.Remedy {
 		r.Summary = fmt.Sprintf("Node %s would admit the pod now, and its %s creates a replacement.", n.Name, owner.Kind)
 	} else {
 		r = a.object.Remake(r.Summary)
-		r.Effect = replayedEffect
+		r.Effect, r.Check = replayedEffect, a.admitted()
 	}
 	return []report.Remedy{r}
 }
@@ -351,8 +377,12 @@ func (a *admissionReplay) policyRemedies(n *nodeView) []report.Remedy {
 			m.Config.Kubelet.TopologyManagerPolicy = value
 		}
 		if n.wouldAdmit(m, a.pod) {
+			outcome := admittedWithSetting()
+			if a.assumesEmptyNode() {
+				outcome = a.admitted()
+			}
 			out = append(out, report.Remedy{Summary: "Set " + field + "=" + value + ".", Effect: replayedEffect,
-				Steps: change.KubeletConfig(n.Name, change.Field(value, field)), Check: admittedWithSetting(),
+				Steps: change.KubeletConfig(n.Name, change.Field(value, field)), Check: outcome,
 				Cautions: report.Warn(report.CautionRestart, "This needs a kubelet restart and affects all pods on the node"+map[bool]string{true: "; best-effort lets pods span NUMA nodes.", false: "."}[value == "best-effort"])})
 		}
 	}

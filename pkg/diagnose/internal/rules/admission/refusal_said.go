@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc"
 	"github.com/noderes/kubectl-noderes/pkg/change"
@@ -87,10 +86,10 @@ func (c *podView) saidRefusal(now string) []report.Finding {
 	}
 	f.Remedies = []report.Remedy{c.elsewhere(then)}
 	f.Remedies[0].Effect = strings.TrimSpace(now)
-	if code == report.CPUsExhausted && c.heldByEnded(&f, " the CPU Manager releases their CPUs after a delay.", "the kubelet had probably not released their CPUs yet") {
-		f.Remedies = append([]report.Remedy{c.afresh()}, f.Remedies...)
-	}
+	offered := uncheckedRemedies(c.candidates())
+	f.Remedies = slices.Concat(offered, f.Remedies)
 	if code == report.CPUsExhausted {
+		c.heldByEnded(&f, " the CPU Manager releases their CPUs after a delay.", "the kubelet had probably not released their CPUs yet")
 		c.host.heldForInit(&f, c.lackedCPUs(words))
 	}
 	if _, again, _ := c.refusedAgain(); again && (code == report.CPUsExhausted || code == report.MemoryExhausted) {
@@ -99,16 +98,13 @@ func (c *podView) saidRefusal(now string) []report.Finding {
 		if m := missingCPUs.FindStringSubmatch(words); m != nil {
 			f.Headline = fmt.Sprintf("the kubelet restarted and had %s free CPUs, but the pod needs %s", m[2], m[1])
 		}
-		f.Remedies = append([]report.Remedy{c.afresh()}, f.Remedies...)
 	}
 	if m := unalignedCPUs.FindStringSubmatch(words); m != nil {
 		f.Reason = notWholeCores
 		asked, _ := strconv.Atoi(m[1])
 		f.Headline = fmt.Sprintf("requests %s, but full-pcpus-only needs a multiple of %s", check.Plural(asked, "CPU"), m[2])
-		if whole := c.alignedRemedies(m[2]); len(whole) > 0 && !whole[0].Steps.Runnable() {
-			f.Remedies = whole // other nodes have the same cores, as a rule
-		} else {
-			f.Remedies = append(whole, f.Remedies...)
+		if len(offered) > 0 {
+			f.Remedies = offered // other nodes have the same cores, as a rule
 		}
 	}
 	if confidence != report.Proven {
@@ -137,36 +133,6 @@ func (c *podView) misaligns() (fault, asks string) {
 
 // unalignedCPUs has the figures of a request that is no multiple of a core's CPUs.
 var unalignedCPUs = regexp.MustCompile(`requested ([0-9]{1,6}) cpus not multiple cpus per core = ([0-9]{1,3})`)
-
-// alignedRemedies round requests up to whole cores, in all containers whose own are not.
-func (c *podView) alignedRemedies(perCore string) []report.Remedy {
-	size, _ := strconv.ParseInt(perCore, 10, 64)
-	if size < 2 {
-		return nil
-	}
-	if machine := c.VirtualMachine(); machine != "" {
-		return []report.Remedy{{Summary: fmt.Sprintf("Make the vCPUs of VirtualMachine %s, plus one for isolateEmulatorThread, a multiple of %d. KubeVirt's AlignCPUs gate with the annotation alpha.kubevirt.io/EmulatorThreadCompleteToEvenParity rounds up for you.", machine, size)}}
-	}
-	var names []string
-	var steps change.Steps
-	runnable := true
-	var out []report.Remedy
-	for _, k := range c.Containers() {
-		q := k.Resources.Requests[corev1.ResourceCPU]
-		if q.MilliValue()%1000 != 0 || q.Value()%size == 0 {
-			continue
-		}
-		whole := cpuQuantity(int((q.Value() + size - 1) / size * size))
-		cpus := corev1.ResourceList{corev1.ResourceCPU: whole}
-		r := c.Recreate(k.Name, fmt.Sprintf("Request %s CPUs (whole cores) in container %s, if the node has that many free.", whole.String(), k.Name), cpus, cpus)
-		out, names, steps = append(out, r), append(names, k.Name), steps.Then(r.Steps)
-		runnable = runnable && r.Steps.Runnable()
-	}
-	if len(out) > 1 && metav1.GetControllerOf(c.Object) != nil && runnable {
-		out = []report.Remedy{{Summary: fmt.Sprintf("Request whole cores in containers %s, if the node has that many free.", check.Join(names)), Steps: steps, Effect: out[0].Effect, Cautions: out[0].Cautions}}
-	}
-	return out
-}
 
 // toAlign is what the pod asks for that has a place on NUMA nodes, and the policy that places it.
 func (c *podView) toAlign() []report.Figure {

@@ -293,6 +293,7 @@ func (c *podView) explained(a *admissionReplay) []report.Finding {
 	if m, err := c.managers.ReplayInput(); err == nil {
 		a.present = &m
 	}
+	a.offered = a.checkedRemedies(c.host, c.candidates())
 	out := c.host.refusals(a, c.Subject(""))
 	out = slices.DeleteFunc(out, func(f report.Finding) bool { return f.Code == report.RefusalUnexplained })
 	for i := range out {

@@ -40,6 +40,9 @@ func AdmitsInPlaceOf(n *facts.Node, pod, old *corev1.Pod) (Verdict, error) {
 	if t.admitted() && !t.fitKnown {
 		return Verdict{}, errors.New("the node's allocatable or the requests of its pods are not known")
 	}
+	if t.admitted() && !w.none && q.now.dependsOnUnlocatedDevices(w.ReplayInput, q.pod, gone...) {
+		return Verdict{}, errors.New("the NUMA nodes of the pod's devices are not known")
+	}
 	v := Verdict{Admitted: t.admitted()}
 	v.Reason, v.Message = t.answerText()
 	return v, nil

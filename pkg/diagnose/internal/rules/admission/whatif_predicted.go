@@ -47,3 +47,6 @@ func (c *podView) suppose(f *report.Finding) {
 		f.Remedies = append([]report.Remedy{{Summary: "Try other nodes, or wait until this node has more free capacity. It has no better placement now."}}, slices.DeleteFunc(f.Remedies, actsOnPod)...)
 	}
 }
+
+// actsOnPod reports whether a remedy has steps and leaves the kubelet's configuration alone.
+func actsOnPod(r report.Remedy) bool { return len(r.Steps) > 0 && !editsKubelet(r) }

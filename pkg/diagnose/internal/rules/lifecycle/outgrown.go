@@ -46,7 +46,7 @@ func outgrown(c *facts.Pod, rooms []facts.Fit, name corev1.ResourceName, wants, 
 	}
 	if most > 0 {
 		return check.Cut(fmt.Sprintf("the pod requests %s, and its eligible nodes have at most %s", sized(name, wants), quantity(name, most)), check.LongestHeadline),
-			fmt.Sprintf("%s; the largest node has %s for pods", asks, quantity(name, most)),
+			fmt.Sprintf("%s; the largest node has %s for pods other than its daemons", asks, quantity(name, most)),
 			report.Remedy{Summary: fmt.Sprintf("Request less %s, or add a larger node: the pod fits none of the current nodes, even when empty.", name)}
 	}
 	if size, huge := strings.CutPrefix(string(name), corev1.ResourceHugePagesPrefix); huge {

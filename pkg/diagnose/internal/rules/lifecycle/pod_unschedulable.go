@@ -107,6 +107,9 @@ func whyUnschedulable(c *facts.Pod, w Wait, fs failures, node newNode) (detail, 
 		var first []report.Remedy
 		d, first = fs.withDetail(c, d)
 		remedies = append(first, remedies...)
+		if room.never != "" && len(first) == 0 && !facts.IsDevice(room.never) {
+			d = d.identified(facts.ExceedsAllocatable, string(room.never), "add a larger node")
+		}
 		if brief := fs.brief(node); brief != "" && node.headline != "" {
 			d.headline = brief + ", and " + node.headline
 		}

@@ -45,6 +45,8 @@ type capacity struct {
 	remedies []report.Remedy
 	// fits is set if a node has room for the pod, whatever the scheduler says.
 	fits bool
+	// never is a resource of which the pod requests more than any eligible node has left after its daemons.
+	never corev1.ResourceName
 }
 
 // mostFigures is how many of them an answer takes beside the scheduler's words.
@@ -60,7 +62,7 @@ func roomOnNodes(c *facts.Pod, message string) capacity {
 		states = slices.DeleteFunc(states, func(s nodeState) bool { return s.taint.Key == corev1.TaintNodeUnschedulable })
 	}
 	figures, because, remedies := describeStates(c, fs, states)
-	headline, fits := "", false
+	headline, fits, never := "", false, corev1.ResourceName("")
 	if len(rooms) == 0 {
 		return capacity{figures: figures, because: because, remedies: remedies}
 	}
@@ -87,6 +89,9 @@ func roomOnNodes(c *facts.Pod, message string) capacity {
 		}
 		h, f, e, r := lackOf(c, rooms, name, all)
 		headline = cmp.Or(headline, h)
+		if most := mostWhenEmpty(rooms, name); most > 0 && check.CountedAmount(name, requestsOf(c.Object)[name]) > most {
+			never = cmp.Or(never, name)
+		}
 		if len(f) > 1 && (len(figures) > 0 || len(lackingOf(c, message)) > 1) {
 			f = f[:1] // of several resources what is lacked is enough
 		}
@@ -98,7 +103,7 @@ func roomOnNodes(c *facts.Pod, message string) capacity {
 		figures = append(figures, report.Figure{Name: "note", Text: fmt.Sprintf("by pod requests, %s has enough free capacity", at)})
 		remedies = []report.Remedy{{Summary: "Wait for the scheduler's next try, at most 5 minutes. If the pod still waits then, restart the scheduler, and if that does not help the API server: what they remember of the nodes is out of date."}}
 	}
-	return capacity{headline, figures, because, remedies, fits}
+	return capacity{headline, figures, because, remedies, fits, never}
 }
 
 // nodeState is a node that accepts no pods, by the taint that says so.
@@ -261,14 +266,21 @@ func fullest(rooms []facts.Fit) (facts.Fit, bool) {
 	return r, left(r) <= 0
 }
 
+// mostWhenEmpty is the most of a resource that a node has left after its daemons. Where those use all of it, they are
+// what has to change, so the allocatable counts.
+func mostWhenEmpty(rooms []facts.Fit, name corev1.ResourceName) int64 {
+	var left, allocatable int64
+	for _, r := range rooms {
+		left, allocatable = max(left, r.Emptied().Free(name)), max(allocatable, r.Allocatable(name))
+	}
+	return cmp.Or(left, allocatable)
+}
+
 // lackOf compares what the pod asks for with the most that a node has, and has free if all pods are known.
 func lackOf(c *facts.Pod, rooms []facts.Fit, name corev1.ResourceName, all bool) (headline string, figures []report.Figure, because []report.Evidence, remedies []report.Remedy) {
 	wants := check.CountedAmount(name, requestsOf(c.Object)[name])
-	largest := slices.MaxFunc(rooms, func(a, b facts.Fit) int {
-		return cmp.Compare(check.CountedAmount(name, a.Node.Status.Allocatable[name]), check.CountedAmount(name, b.Node.Status.Allocatable[name]))
-	})
 	freest := slices.MaxFunc(rooms, func(a, b facts.Fit) int { return cmp.Compare(a.Free(name), b.Free(name)) })
-	most, free := check.CountedAmount(name, largest.Node.Status.Allocatable[name]), max(freest.Free(name), 0)
+	most, free := mostWhenEmpty(rooms, name), max(freest.Free(name), 0)
 	if wants == 0 || free >= wants || !all && wants <= most {
 		return "", nil, nil, nil // by now there is room, or another check rules these nodes out
 	}

@@ -43,7 +43,7 @@ func deviceNUMAMismatch(c *podView) []report.Finding {
 		}
 		f.Summary = fmt.Sprintf("The %s %s of container %s %s on NUMA %s %s, but it uses the %s %s, so device traffic crosses NUMA nodes.",
 			check.Noun(k.CPUs.Size(), "CPU"), k.CPUs, k.Name, check.Verb(k.CPUs.Size(), "is", "are"), check.Noun(len(nodes), "node"), facts.IDList(nodes), check.Noun(len(far), "device"), check.Join(names))
-		f.Key = check.Clip(far[0].Resource)
+		f.Key, f.Harm = check.Clip(far[0].Resource), float64(len(far))
 		f.Headline = fmt.Sprintf("CPUs on NUMA %s, %s on NUMA %s", facts.IDList(nodes), check.Clip(far[0].Resource), facts.IDList(far[0].Nodes))
 		if c.ConfigErr == nil {
 			f.Because = append(f.Because, c.ConfigEvidence("topologyManagerPolicy", c.Config.TopologyManagerPolicy, "how strictly the kubelet enforces NUMA alignment"))

@@ -20,12 +20,15 @@ func (c *podView) setKubelet(value string, path ...string) change.Steps {
 // the pod under the edited configuration and runs the finding's rule again. It is not part of the rules, so that
 // only the fixes that are shown cost a replay.
 func CheckSettings(pod *facts.Pod, findings []report.Finding) {
-	for _, f := range findings {
+	for at, f := range findings {
 		i := slices.IndexFunc(PodRules, func(r check.Rule[*facts.Pod]) bool { return slices.Contains(r.Codes, f.Code) })
 		if i < 0 || pod == nil {
 			continue
 		}
 		for j := range f.Remedies {
+			if check.Failed(f.Remedies[j]) {
+				continue
+			}
 			managers.Of(pod.Node).CheckConfig(&f.Remedies[j], func(after *managers.Node) *report.Check {
 				recreated, failed := recreate(after, pod)
 				if failed != nil {
@@ -37,7 +40,20 @@ func CheckSettings(pod *facts.Pod, findings []report.Finding) {
 				return &report.Check{Outcome: report.Clears, Detail: "Simulated: the kubelet admits the recreated pod with this edit, and the finding is gone."}
 			})
 		}
+		if len(f.Remedies) > 0 && !slices.ContainsFunc(f.Remedies, func(r report.Remedy) bool { return !check.Failed(r) }) {
+			findings[at].Remedies = append([]report.Remedy{makeRoomFirst(f.Remedies[0])}, f.Remedies...)
+		}
 	}
+}
+
+// makeRoomFirst is what lets a setting pass under which the node would reject the pod. It has no edit to apply too early.
+func makeRoomFirst(setting report.Remedy) report.Remedy {
+	return report.Remedy{Short: "free one NUMA node",
+		Summary: "First free enough on one NUMA node, by moving other pods or lowering this pod's requests: the node would now reject the recreated pod. Only then: " + setting.Summary}
+}
+
+func wouldBeRejected(reason string) *report.Check {
+	return &report.Check{Outcome: report.Fails, Reason: managers.PodWouldBeRejected, Detail: "With this edit the node would reject the recreated pod as it is now: " + reason + "."}
 }
 
 // recreate admits the pod again while the other pods keep their assignments. The check says why that failed.
@@ -58,7 +74,7 @@ func recreate(n *managers.Node, pod *facts.Pod) (*facts.Pod, *report.Check) {
 	case err != nil:
 		return nil, managers.NotChecked(managers.ReplayUnavailable, "The replay with this edit failed: "+check.Clip(err.Error())+".")
 	case !result.Admit:
-		return nil, managers.NotChecked("PodWouldBeRejected", "With this edit the node would reject the recreated pod as it is now: "+result.Reason+".")
+		return nil, wouldBeRejected(result.Reason)
 	}
 	return n.AfterAdmitting(pod.Object, started.CPU.State, started.Memory.State), nil
 }

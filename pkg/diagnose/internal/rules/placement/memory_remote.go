@@ -80,7 +80,7 @@ func memoryRemote(c *podView) []report.Finding {
 		if mems, err := g.CPUSetMemsEffective(); err == nil {
 			f.Because = append(f.Because, c.FileEvidence(g.File("cpuset.mems.effective"), "", mems.String(), "the NUMA nodes that the container can allocate memory from"))
 		}
-		f.Reason = "PagesRemote"
+		f.Reason, f.Harm = "PagesRemote", float64(remote)
 		f.Headline = fmt.Sprintf("%s of the container's memory is on remote NUMA nodes", check.Percent(share))
 		f.Figures = []report.Figure{{Name: "remote", Share: &share, Text: fmt.Sprintf("%s of %s; the CPUs are on NUMA %s", check.Bytes(remote), check.Bytes(total), facts.IDList(near))}}
 		f.Arithmetic = fmt.Sprintf("%d / %d = %s (thresholds: %s and %s)", remote, total, check.Percent(share), check.Percent(remoteShare), check.Bytes(remoteBytes))
@@ -109,6 +109,7 @@ func (c *podView) memoryBoundElsewhere(topo *topology.Topology, k managers.Pinne
 	f.Reason = "BoundToRemoteNode"
 	f.Headline = fmt.Sprintf("CPUs on NUMA %s, memory restricted to NUMA %s", facts.IDList(near), facts.IDList(nodes))
 	for _, b := range blocks {
+		f.Harm += float64(b.Size)
 		f.Because = append(f.Because, c.FileEvidence(facts.MemoryStatePath, "entries["+c.UID+"]["+k.Name+"] "+b.Type, fmt.Sprint(b.Size), "bytes on NUMA node "+facts.IDList(b.NUMANodes)))
 	}
 	for _, n := range numaNodesWith(topo, k.CPUs) {

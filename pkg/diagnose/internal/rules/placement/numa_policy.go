@@ -7,6 +7,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc/history"
 	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -53,7 +54,7 @@ func (c *podView) onePlaceRemedies() []report.Remedy {
 }
 
 // A container that is larger than any NUMA node cannot be aligned by a policy.
-const exceedsNUMANode report.Reason = "ExceedsNUMANode"
+const exceedsNUMANode = facts.ExceedsNUMANode
 
 const largerNUMANode = "use larger NUMA nodes"
 

@@ -37,8 +37,10 @@ func numaSplit(c *podView) []report.Finding {
 		}
 		var parts []string
 		f := report.NewFinding(report.NUMASplit, k.Confidence, c.Subject(k.Name), "", k.Because...)
+		f.Harm = float64(k.CPUs.Size())
 		for _, n := range nodes {
 			here := n.CPUs.Intersection(k.CPUs)
+			f.Harm = min(f.Harm, float64(k.CPUs.Size()-here.Size())) // the CPUs outside the container's main NUMA node
 			parts = append(parts, fmt.Sprintf("%s on node %d", here, n.ID))
 			f.Because = append(f.Because, c.managers.TopologyEvidence(topo, n, here))
 		}
@@ -118,13 +120,47 @@ func (c *podView) whySplit(topo *topology.Topology, k managers.Pinned, f *report
 	f.Remedies = c.onePlaceRemedies()
 	why := "one NUMA node is large enough, but " + c.policyLetsThrough()
 	if on := c.deviceNodes(k); len(on) > 0 && policy == "best-effort" {
-		why = fmt.Sprintf("the devices are on NUMA %s, and policy %s takes the remaining CPUs elsewhere", facts.IDList(on), policy)
-		if len(on) > 1 {
-			why = "the devices are on NUMA nodes " + facts.IDList(on)
+		why = "the devices are on NUMA nodes " + facts.IDList(on)
+		if len(on) == 1 {
+			device := check.Clip(c.farDevices(k, nil)[0].Resource)
+			why = fmt.Sprintf("device %s is on NUMA %d, so policy %s takes that node's free CPUs first and the rest elsewhere", device, on[0], policy)
+			f.Remedies = c.pulledByDevice(topo, k, device, on[0], f.Remedies)
 		}
 	}
 	f.Figures = []report.Figure{report.FigureCause.Row(why)}
 	return fmt.Sprintf(" One NUMA node is large enough (up to %s), but %s.", check.Plural(largest, "CPU"), c.policyLetsThrough())
+}
+
+// pulledByDevice adds the remedies for CPUs that are split because the NUMA node of the container's device has too few free.
+// A stricter policy then rejects the pod, which the checkpoint shows without a replay.
+func (c *podView) pulledByDevice(topo *topology.Topology, k managers.Pinned, device string, on int, stricter []report.Remedy) []report.Remedy {
+	if managers.CheckpointUnread(c.Node) {
+		return stricter
+	}
+	cpus, near, far := c.managers.CPUMap(), 0, 0
+	for _, n := range topo.NUMANodes {
+		if available := cpus.Free(n) + n.CPUs.Intersection(k.CPUs).Size(); n.ID == on {
+			near = available
+		} else {
+			far = max(far, available)
+		}
+	}
+	if near >= k.CPUs.Size() {
+		return stricter
+	}
+	var out []report.Remedy
+	if far >= k.CPUs.Size() && !strings.Contains(device, "gpu") { // GPU plugins have no such option
+		out = append(out, report.Remedy{Short: "let the CPUs choose the node",
+			Summary:  fmt.Sprintf("Make the device plugin report no NUMA node for %s (excludeTopology in the SR-IOV plugin), then recreate the pod. Another NUMA node has %d free CPUs.", device, far),
+			Cautions: report.Warn(report.CautionSideEffect, "Device traffic then crosses NUMA nodes, and no pod is aligned with that resource any more.")})
+	}
+	out = append(out, report.Remedy{Short: "free the device's NUMA node",
+		Summary: fmt.Sprintf("To stay beside the device, free %s more on NUMA node %d by moving other pods, then recreate the pod.", check.Plural(k.CPUs.Size()-near, "CPU"), on)})
+	for _, r := range stricter {
+		r.Check = wouldBeRejected("TopologyAffinityError")
+		out = append(out, r)
+	}
+	return out
 }
 
 // fewerCPUs lets a container ask for what one NUMA node can give.
@@ -134,8 +170,10 @@ func (c *podView) fewerCPUs(k managers.Pinned, most int) []report.Remedy {
 		return []report.Remedy{{Summary: "Reserve fewer CPUs. No NUMA node has an unreserved CPU."}}
 	}
 	cpus := corev1.ResourceList{corev1.ResourceCPU: *resource.NewQuantity(int64(most), resource.DecimalSI)}
-	// Fewer CPUs can cost more than remote memory does, so that is not the first fix.
-	return []report.Remedy{c.largerNode(check.Plural(k.CPUs.Size(), "CPU")), c.Recreate(k.Name, summary, cpus, cpus)}
+	fewer := c.Recreate(k.Name, summary, cpus, cpus)
+	fewer.Short = "request fewer CPUs"
+	fewer.Warn(report.CautionSideEffect, "Fewer CPUs can cost more than remote memory does. A machine type with larger NUMA nodes avoids both.")
+	return []report.Remedy{c.largerNode(check.Plural(k.CPUs.Size(), "CPU")), fewer}
 }
 
 // numaAligned says that CPUs, and memory where it is booked, lie on one NUMA

@@ -46,6 +46,7 @@ func sharedPool(c *podView) []report.Finding {
 			summary += "; it runs on CPUs " + pool
 		}
 		f := report.NewFinding(code, report.Proven, c.Subject(k.Name), summary+".", append(because, poolEvidence...)...)
+		f.Harm = k.Resources.Requests.Cpu().AsApproximateFloat64()
 		c.toOwnCPUs(&f, k)
 		out = append(out, f)
 	}

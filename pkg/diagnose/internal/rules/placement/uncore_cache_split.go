@@ -34,6 +34,7 @@ func uncoreCacheSplit(c *podView) []report.Finding {
 		f := report.NewFinding(report.UncoreCacheSplit, k.Confidence, c.Subject(k.Name), fmt.Sprintf(
 			"The %d CPUs of container %s span %d last-level caches, but would fit in %d: %s.", k.CPUs.Size(), k.Name, touched, least, check.Join(parts)),
 			k.Because...)
+		f.Harm = float64(touched - least)
 		f.Headline = fmt.Sprintf("the CPUs span %d last-level caches, but would fit in %d", touched, least)
 		const mostParts = 3
 		f.Figures = []report.Figure{{Name: "caches", Text: check.Join(parts[:min(mostParts, len(parts))])}}

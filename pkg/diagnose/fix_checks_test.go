@@ -1,0 +1,89 @@
+package diagnose
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// leadingFinding is the finding that answers for a pod of a bundle below testdata/cases.
+func leadingFinding(t *testing.T, bundle, namespace, pod string) report.Finding {
+	t.Helper()
+	r, err := Pod(bundletest.OpenTestBundle(t, "testdata/cases/"+bundle+".tar.gz"), namespace, pod, Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return r.Findings[slices.IndexFunc(r.Findings, func(f report.Finding) bool { return f.Code == r.Answer.Code })]
+}
+
+func TestFixChecksNameNoKubeletThatWasNotRead(t *testing.T) {
+	got := leadingFinding(t, "fix-quota/bundle-no-kubelet-data", "quota", "q-694cc5fcc4-wgxts").Remedies[0].Check.Passed
+	if want := []report.CheckName{report.CheckLimitRanges, report.CheckResourceQuotas, report.CheckScheduler}; !slices.Equal(got, want) {
+		t.Errorf("passed %v, want %v", got, want)
+	}
+	for _, r := range leadingFinding(t, "refused-by-an-empty-node-too/bundle", "apps", "consumer").Remedies {
+		if r.Check != nil && (r.Check.Outcome == report.Clears || slices.Contains(r.Check.Passed, report.CheckKubeletManagers)) {
+			t.Errorf("without checkpoints: %+v", r.Check)
+		}
+	}
+}
+
+func TestFixChecksOfferToRaiseALimitRange(t *testing.T) {
+	first := leadingFinding(t, "921-prometheus-under-a-limitrange/bundle", "platform", "prometheus-monitoring-0").Remedies[0]
+	if len(first.Edits) != 2 || first.Edits[0].Kind != "LimitRange" || first.Edits[1].Kind != "StatefulSet" || first.Check.Outcome != report.Admissible {
+		t.Errorf("want an admissible edit of the LimitRange and the StatefulSet, got %+v", first)
+	}
+}
+
+func TestFixChecksKeepTheRemediesOfLessEvidence(t *testing.T) {
+	const dir, pod = "930-vm-emulator-thread-makes-nine/", "virt-launcher-dpdk-vm-r6c2x"
+	same := func(a, b report.Remedy) bool { return a.Summary == b.Summary && !check.Failed(a) && !check.Failed(b) }
+	unknown, replayed := leadingFinding(t, dir+"bundle", "vms", pod).Remedies, leadingFinding(t, dir+"bundle-used-node", "vms", pod).Remedies
+	if !slices.EqualFunc(unknown, replayed, same) {
+		t.Fatalf("different remedies:\n%+v\n%+v", unknown, replayed)
+	}
+	if unknown[0].Check != nil || replayed[0].Check == nil || replayed[0].Check.Outcome != report.Clears {
+		t.Errorf("only the node with located devices proves the cure: %+v, %+v", unknown[0].Check, replayed[0].Check)
+	}
+}
+
+func TestFixChecksFailAPolicyThatRejectsThePod(t *testing.T) {
+	f := leadingFinding(t, "932-nic-pulls-cpus-across-numa/bundle", "net", "dataplane-1")
+	first, last := f.Remedies[0], f.Remedies[len(f.Remedies)-1]
+	if len(first.Edits) > 0 || check.Failed(first) || !check.Failed(last) || last.Check.Reason != managers.PodWouldBeRejected {
+		t.Errorf("remedies %+v", f.Remedies)
+	}
+}
+
+func TestFixChecksTellNeverFromNotNow(t *testing.T) {
+	for _, c := range []struct {
+		bundle, namespace, pod string
+		want                   report.Reason
+	}{
+		{"refused-by-an-empty-node-too/bundle", "apps", "consumer", facts.ExceedsNUMANode},
+		{"12-restricted-fragmented/bundle", "shop", "b", "TopologyAffinityError"},
+	} {
+		if got := leadingFinding(t, c.bundle, c.namespace, c.pod).Reason; got != c.want {
+			t.Errorf("%s: reason %s, want %s", c.bundle, got, c.want)
+		}
+	}
+}
+
+func TestFixChecksWarnOfHelmInAPlan(t *testing.T) {
+	r, err := Plan(bundletest.OpenTestBundle(t, "testdata/cases/fix-helm-label/bundle.tar.gz"), PlanOptions{}, Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	editsSessions := func(step report.PlanStep) bool {
+		return slices.ContainsFunc(step.Edits, func(e change.Edit) bool { return e.Kind == "Deployment" && e.Name == "sessions" })
+	}
+	if i := slices.IndexFunc(r.Plan.Steps, editsSessions); i < 0 || !r.Plan.Steps[i].Warnings.Has(report.CautionReverted) {
+		t.Errorf("no step warns that Helm reverts the change: %+v", r.Plan.Steps)
+	}
+}

@@ -1,0 +1,31 @@
+package facts_test
+
+import (
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+func TestMarkersCountOnWorkloadAndPod(t *testing.T) {
+	for marker, tool := range map[string]string{
+		"labels: {app.kubernetes.io/managed-by: Helm}":                 "Helm",
+		"labels: {heritage: Tiller}":                                   "Helm",
+		"labels: {helm.sh/chart: web-1.0}":                             "Helm",
+		"annotations: {meta.helm.sh/release-name: web}":                "Helm",
+		"labels: {argocd.argoproj.io/instance: a, helm.sh/chart: web}": "Argo CD",
+		"labels: {kustomize.toolkit.fluxcd.io/name: web}":              "Flux",
+		"labels: {app.kubernetes.io/managed-by: kustomize}":            "",
+		"labels: {app: web}":                                           "",
+	} {
+		meta := decoded[metav1.ObjectMeta](t, marker)
+		for _, m := range []facts.Manager{facts.ManagerOf(meta, &corev1.Pod{}), facts.ManagerOf(nil, &corev1.Pod{ObjectMeta: *meta})} {
+			if managed := tool != ""; m.Tool != tool || m.Warning("web").Has(report.CautionReverted) != managed || (m.Source("web") != "") != managed {
+				t.Errorf("%s: got %+v, want %q", marker, m, tool)
+			}
+		}
+	}
+}

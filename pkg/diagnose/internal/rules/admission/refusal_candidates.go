@@ -1,0 +1,126 @@
+package admission
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/alloc/node"
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// candidate is a remedy that follows from a rejected pod's status and spec, with the pod that it produces. It is offered at
+// every access level. A replay records its outcome and adds further remedies, but never removes it.
+type candidate struct {
+	report.Remedy
+	pod *corev1.Pod
+}
+
+// candidates are those for the kubelet's message.
+func (c *podView) candidates() []candidate {
+	words, pod := c.refusedWords(), managers.KubeletPod(c.Object).Pod
+	if m := unalignedCPUs.FindStringSubmatch(words); m != nil {
+		perCore, _ := strconv.ParseInt(m[2], 10, 64)
+		return slices.Concat(c.wholeCores(pod, perCore, true), c.wholeCores(pod, perCore, false))
+	}
+	_, restarted, _ := c.refusedAgain()
+	switch failure := facts.ManagerError(words); {
+	case failure == facts.InsufficientCPUs && (restarted || len(c.endedBefore()) > 0), failure == facts.InsufficientMemory && restarted:
+		return []candidate{{c.afresh(), pod}} // what it lacked has been released since
+	}
+	return nil
+}
+
+// wholeCores rounds the CPUs of all containers up or down to whole cores. One container that is left out rejects the pod.
+func (c *podView) wholeCores(pod *corev1.Pod, perCore int64, up bool) []candidate {
+	if perCore < 2 {
+		return nil
+	}
+	var each []report.Remedy
+	var sizes []string
+	for _, k := range c.Containers() {
+		q := k.Resources.Requests[corev1.ResourceCPU]
+		if q.MilliValue()%1000 != 0 || q.Value()%perCore == 0 {
+			continue
+		}
+		count := q.Value() / perCore * perCore
+		if up {
+			count += perCore
+		}
+		if count <= 0 {
+			return nil
+		}
+		whole := cpuQuantity(int(count))
+		cpus, size := corev1.ResourceList{corev1.ResourceCPU: whole}, fmt.Sprintf("%d CPUs (whole cores) in container %s", count, k.Name)
+		each, sizes = append(each, c.Recreate(k.Name, "Request "+size+".", cpus, cpus)), append(sizes, size)
+		pod = requesting(pod, k.Name, corev1.ResourceCPU, whole)
+	}
+	switch machine := c.VirtualMachine(); {
+	case len(each) == 0:
+		return nil
+	case machine != "": // KubeVirt computes the pod's request
+		summary := fmt.Sprintf("Remove vCPUs from VirtualMachine %s until they, plus one for isolateEmulatorThread, are a multiple of %d.", machine, perCore)
+		if up {
+			summary = fmt.Sprintf("Make the vCPUs of VirtualMachine %s, plus one for isolateEmulatorThread, a multiple of %d. KubeVirt's AlignCPUs gate with the annotation alpha.kubevirt.io/EmulatorThreadCompleteToEvenParity rounds up for you.", machine, perCore)
+		}
+		return []candidate{{report.Remedy{Summary: summary}, pod}}
+	case len(each) == 1:
+		return []candidate{{each[0], pod}}
+	}
+	all := report.Remedy{Summary: "Request " + check.Join(sizes) + "."}
+	if metav1.GetControllerOfNoCopy(c.Object) != nil { // a copy of a bare pod has the change of only one container
+		var steps change.Steps
+		for _, r := range each {
+			steps = steps.Then(r.Steps)
+		}
+		if all.Steps, all.Cautions = steps, each[0].Cautions; len(steps) > 0 {
+			all.Cautions = all.Cautions.And(c.Manager().Warning("the pod's workload"))
+		}
+	}
+	return []candidate{{all, pod}}
+}
+
+func uncheckedRemedies(candidates []candidate) (out []report.Remedy) {
+	for _, k := range candidates {
+		out = append(out, k.Remedy)
+	}
+	return out
+}
+
+// checkedRemedies replays each candidate on the node's present state. One that the replay cannot decide stays unchecked.
+func (a *admissionReplay) checkedRemedies(n *nodeView, candidates []candidate) (out []report.Remedy) {
+	for _, k := range candidates {
+		switch answer, rejection := n.admission(a.remedied(), node.Pod{Pod: k.pod}); answer {
+		case facts.Yes:
+			k.Effect, k.Check = replayedEffect, a.admitted()
+		case facts.No:
+			k.Remedy = report.Remedy{Summary: k.Summary, Check: &report.Check{Outcome: report.Fails, Reason: managers.PodWouldBeRejected,
+				Detail: fmt.Sprintf("Node %s would reject that pod now: %s.", n.Name, rejection)}}
+		}
+		out = append(out, k.Remedy)
+	}
+	return out
+}
+
+// assumesEmptyNode reports that the checkpoints were not read. A rejection is then certain, but an admission is not.
+func (a *admissionReplay) assumesEmptyNode() bool { return a.past && a.present == nil }
+
+// admitted is the check of a remedy whose pod the replay admits.
+func (a *admissionReplay) admitted() *report.Check {
+	if a.assumesEmptyNode() {
+		return managers.NotChecked(managers.ReplayUnavailable, "An empty node would admit the pod, but the allocations of other pods were not read.")
+	}
+	passed := []report.CheckName{report.CheckKubeletManagers}
+	return &report.Check{Outcome: report.Clears, Passed: passed, Detail: report.PassedText(passed)}
+}
+
+func anyUsable(remedies []report.Remedy) bool {
+	return slices.ContainsFunc(remedies, func(r report.Remedy) bool { return !check.Failed(r) })
+}

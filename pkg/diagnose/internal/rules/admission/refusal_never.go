@@ -1,0 +1,57 @@
+package admission
+
+import (
+	"fmt"
+
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// neverReasons are the codes that lack of room causes, with their reason if the pod never fits this machine type.
+var neverReasons = map[report.Code]report.Reason{
+	report.TopologyAffinityRefused: facts.ExceedsNUMANode,
+	report.SMTAlignmentRefused:     facts.ExceedsAllocatable,
+	report.CPUsExhausted:           facts.ExceedsAllocatable,
+	report.MemoryExhausted:         facts.ExceedsAllocatable,
+}
+
+const largerMachine = "use a larger machine type"
+
+// rejectedWhenEmpty reports whether the managers reject the pod even if the node runs only its daemons.
+func (a *admissionReplay) rejectedWhenEmpty(n *nodeView) bool {
+	m := a.remedied()
+	var gone []types.UID
+	for _, p := range a.remedied().Pods {
+		if !facts.IsDaemon(p.Pod) {
+			m, gone = m.Without(string(p.UID)), append(gone, p.UID)
+		}
+	}
+	answer, _ := managersAdmit(m, n.managers.NewPodDevices(a.pod, gone...))
+	return answer == facts.No
+}
+
+// markNeverFits changes the reason of a finding about lack of room. It is false for a finding with a more specific cause.
+func (a *admissionReplay) markNeverFits(f *report.Finding) bool {
+	reason, aboutRoom := neverReasons[f.Code]
+	if !aboutRoom || f.Reason != managerReasons[f.Code] {
+		return false
+	}
+	f.Reason, f.ShortFix = reason, largerMachine
+	f.Summary += " The node would reject the pod even if it ran only its DaemonSet and static pods."
+	if !a.assumesEmptyNode() { // otherwise the figures show an empty node, and say so
+		f.Figures = append(report.Figures(f.Figures).Top(mostFigures-1), report.Figure{Name: "note", Text: "the node rejects the pod even when empty"})
+	}
+	return true
+}
+
+// onLargerNode replaces [elsewhere] for a pod that no freed capacity lets onto its node.
+func onLargerNode(c *facts.Pod) report.Remedy {
+	r := elsewhere(c)
+	if !r.Steps.Runnable() {
+		return report.Remedy{Summary: "Lower the pod's requests, or exclude this machine type. A DaemonSet pod cannot move to another node, and freeing capacity does not help."}
+	}
+	r.Summary = fmt.Sprintf("Use a larger machine type or lower the requests: freeing capacity on %s does not help. %s", c.Node.Name, askNodesSummary)
+	return r
+}
