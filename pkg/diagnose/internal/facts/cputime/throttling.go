@@ -15,17 +15,12 @@ const SettleFigure = "cpu"
 // HeldByQuota says whether the level has cut any period short; [Measurement.Throttles] says
 // whether enough of them to matter. known is false where its counters do not tell.
 func (l *Level) HeldByQuota() (held, known bool) {
-	t, sampled := l.RateOrLifetime()
+	t, _ := l.RateOrLifetime()
 	switch {
 	case l.MaxErr == nil && l.Max.Max:
 		return false, true
-	case l.StatErr != nil || !HasPeriods(l):
+	case !t.HasBandwidth:
 		return false, false
-	case !sampled && l.RateErr != nil && l.RateErr != ErrNoSample:
-		return false, false
-	case !sampled && t.Periods == 0:
-		p, _ := l.Stat.NrPeriods()
-		return false, p == 0
 	case t.Periods < cgroup.LeastPeriods:
 		return false, t.Throttled == 0
 	}
@@ -44,14 +39,6 @@ func (k *Container) QuotaWait() float64 {
 		sum += t.Ratio
 	}
 	return sum
-}
-
-// HasPeriods says whether cpu.stat counts periods: without the cpu controller,
-// or cut off, it does not.
-func HasPeriods(l *Level) bool {
-	_, periods := l.Stat.NrPeriods()
-	_, throttled := l.Stat.NrThrottled()
-	return periods && throttled
 }
 
 // HeldBack says whether the container had something to run that an ancestor's

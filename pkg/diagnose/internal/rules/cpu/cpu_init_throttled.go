@@ -39,7 +39,7 @@ func cpuInitThrottled(c *Pod) []report.Finding {
 		if age, ok := c.startThrottled(k); ok {
 			f := report.NewFinding(report.CPUInitThrottled, report.Proven, c.Subject(k.Name),
 				fmt.Sprintf("Container %s was throttled only during startup: in %d of %s (%s) of its first %s, and in none of %s since.",
-					k.Name, own.Lifetime.Throttled-own.Rate.Throttled, check.Plural(own.Lifetime.Periods-own.Rate.Periods, "period"), check.Percent(ratio(own.Lifetime.Throttled-own.Rate.Throttled, own.Lifetime.Periods-own.Rate.Periods)),
+					k.Name, own.Lifetime.Throttled-own.Rate.Throttled, check.Plural(own.Lifetime.Periods-own.Rate.Periods, "period"), check.Percent(facts.Share(own.Lifetime.Throttled-own.Rate.Throttled, own.Lifetime.Periods-own.Rate.Periods)),
 					age.Round(time.Second), check.Plural(own.Rate.Periods, "period")))
 			f.Because = append(own.Evidence(),
 				c.PodField(k.Field("status")+".state.running.startedAt", check.UTC(k.Status.State.Running.StartedAt.Time), "the start; "+own.Between.FirstRead()))
@@ -49,13 +49,6 @@ func cpuInitThrottled(c *Pod) []report.Finding {
 		}
 	}
 	return out
-}
-
-func ratio(a, b uint64) float64 {
-	if b == 0 {
-		return 0
-	}
-	return float64(a) / float64(b)
 }
 
 func (c *Pod) startRemedies(container string) []report.Remedy {
@@ -164,7 +157,7 @@ func (c *Pod) goneInitThrottled() []report.Finding {
 	}
 	f.Arithmetic = fmt.Sprintf("%d periods throttled; %d µs used by the current cgroups / (%d µs − %d µs that %d CPUs may leave unused) < %d periods; %d − %d = %d",
 		pod.Lifetime.Throttled, standing, pod.Max.Quota, pod.Max.Quota-least, cpus, byStanding, pod.Lifetime.Throttled, byStanding, atLeast)
-	f.Remedies, f.Harm = c.startRemedies(inits[0].Name), ratio(atLeast, pod.Lifetime.Periods)
+	f.Remedies, f.Harm = c.startRemedies(inits[0].Name), facts.Share(atLeast, pod.Lifetime.Periods)
 	return []report.Finding{f}
 }
 

@@ -1,7 +1,6 @@
 package cpu
 
 import (
-	"errors"
 	"fmt"
 
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
@@ -68,7 +67,7 @@ func (c *Pod) podQuiet(pod *Measurement) bool {
 // and gives the finding that says so.
 func (c *Pod) notThrottled(k Container) (facts.Answer, report.Finding) {
 	var because []report.Evidence
-	said := "neither its cgroup nor a parent has a quota"
+	why := "neither its cgroup nor a parent has a quota"
 	known := false
 	confidence := report.Proven
 	for i, l := range k.Levels {
@@ -92,15 +91,12 @@ func (c *Pod) notThrottled(k Container) (facts.Answer, report.Finding) {
 		}
 		m := l.Measure()
 		t, sampled := m.Throttle, m.Sampled()
+		measured := m.HasBandwidth // false also if the two readings contradict each other
 		switch {
 		case i > 0 && l.Limited() && l.StatErr != nil && facts.IsAbsent(l.StatErr):
 			confidence = report.Likely
 			continue
-		case l.StatErr != nil || l.RateErr != nil && !sampled && t.Periods == 0 && !c.neverRan(l):
-			return facts.Unknown, report.Finding{}
-		case l.Limited() && l.RateErr != nil && !errors.Is(l.RateErr, cputime.ErrNoSample):
-			return facts.Unknown, report.Finding{} // two samples that make no rate: the last alone tells nothing of now
-		case l.Limited() && !cputime.HasPeriods(l) || sampled && cputime.TooFew(t):
+		case !measured, sampled && cputime.TooFew(t):
 			return facts.Unknown, report.Finding{}
 		case sampled && m.Throttles():
 			if held, _ := cputime.HeldBack(c.Pod, k); i > 0 && held == facts.No {
@@ -118,21 +114,21 @@ func (c *Pod) notThrottled(k Container) (facts.Answer, report.Finding) {
 			because = append(because, l.Evidence()...)
 		}
 		if i == 0 {
-			said = countText(m)
+			why = countText(m)
 		}
 	}
 	if !known {
 		return facts.Unknown, report.Finding{}
 	}
-	return facts.Yes, c.quietFinding(k, confidence, said, because)
+	return facts.Yes, c.quietFinding(k, confidence, why, because)
 }
 
-func (c *Pod) quietFinding(k Container, confidence report.Confidence, said string, because []report.Evidence) report.Finding {
+func (c *Pod) quietFinding(k Container, confidence report.Confidence, why string, because []report.Evidence) report.Finding {
 	if k.Own().Limited() && (k.Own().Assumed || c.SubgroupUnread(k.Name)) {
 		confidence = report.Likely
 	}
 	f := report.NewFinding(report.CPUNotThrottled, confidence, c.Subject(k.Name),
-		fmt.Sprintf("Container %s is not throttled: %s%s.", k.Name, said, usedText(k.Own())), because...)
+		fmt.Sprintf("Container %s is not throttled: %s%s.", k.Name, why, usedText(k.Own())), because...)
 	if k.Own().Limited() {
 		f.Figures = quietFigures(k.Own().Measure())
 	} else if !c.OwnsCPUs(c.UID, k.Name) {
@@ -176,10 +172,4 @@ func usedText(l *Level) string {
 		text += fmt.Sprintf(", %s of its limit", check.Percent(t.UsedCPUs*float64(l.Max.Period)/float64(l.Max.Quota)))
 	}
 	return text
-}
-
-// neverRan says whether the level's counters are all zero: no period ever began.
-func (c *Pod) neverRan(l *Level) bool {
-	p, ok := l.Stat.NrPeriods()
-	return ok && p == 0
 }

@@ -129,6 +129,8 @@ func (c *Pod) throttledBy(cgroup, subject string) (report.Finding, bool) {
 		m.Container = cputime.Container{} // the pod-level limit is the one to raise
 		f.Remedies = cpulimit.Remedies(c.Pod, m)
 	}
+	// The alternatives depend on the threads and the limit of now, so they are left to the finding about now.
+	f.Remedies = slices.Clip(f.Remedies[:min(1, len(f.Remedies))])
 	if r, ok := c.raised(subject, corev1.ResourceCPU, m.Limit()); ok && m.Limited() {
 		f.Remedies = []report.Remedy{r}
 	}
