@@ -63,8 +63,7 @@ func HoldsPod(kind string) bool { return admission.HoldsPod(kind) }
 
 // WhatIf reports whether the kubelets of the nodes would admit the pod, and with which CPUs and memory.
 func WhatIf(s *snapshot.Snapshot, t Template, nodes []string, o WhatIfOptions) (report.Report, error) {
-	r, err := simulator.WhatIf(s, t, nodes, o)
-	return settled(s, r), err
+	return simulator.WhatIf(s, t, nodes, o)
 }
 
 // TopOptions narrow [TopPods] and [TopNodes].

@@ -2,34 +2,51 @@ package diagnose
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/lifecycle"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/termination"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// The headline answers the command's question, so each question sorts findings into tiers.
-// The first finding of the lowest tier leads, or its root cause.
+// The headline answers the command's question, so each question sorts findings into tiers, and [check.Lead] chooses.
+// Tiers depend on the findings and on the recorded outcomes of their fixes. They are spaced so that a position in another
+// list can be added to one.
 const (
-	tierUrgent     = iota // what the other problems have to wait for
-	tierProblem           // a current warning or critical finding
-	tierOver              // such a problem that is over
-	tierDecisive          // settles the question, whatever else is noted
-	tierCause             // any other cause
-	tierOpen              // the question was examined and has no definite answer
-	tierSideNote          // a warning about something that was not asked
-	tierIncomplete        // a check of a pod could not run
+	// Tiers of the simulation of a node or a pool.
+	tierFrees     check.Tier = iota * mostCandidates // a blocker whose fix frees nodes, as far as is known
+	tierShrinks                                      // Karpenter is about to remove nodes
+	tierBlocks                                       // a blocker whose fix frees nothing
+	tierRemovable                                    // no blocker is known
+	tierNeedEnds                                     // a need that a change removes
+	tierNeeded                                       // the nodes are needed regardless
+
+	tierUrgent     // what the other problems have to wait for
+	tierProblem    // a current warning or critical finding
+	tierOver       // such a problem that is over
+	tierDecisive   // settles the question, whatever else is noted
+	tierCause      // any other cause
+	tierOpen       // the question was examined and has no definite answer
+	tierSideNote   // a warning about something that was not asked
+	tierIncomplete // a check of a pod could not run
 	tierHealthy
 	tierMinor // worth more than no answer
 	tierUnknown
 	tierRest
+	tierLast
 )
 
-func has(findings []report.Finding, codes ...report.Code) bool {
-	return slices.ContainsFunc(findings, func(f report.Finding) bool { return slices.Contains(codes, f.Code) })
-}
+// mostCandidates is how many blockers of a NodePool are simulated to find the one that leads.
+const mostCandidates = 3
+
+func cordoned(f report.Finding) bool  { return f.Code == report.NodeCordoned }
+func removable(f report.Finding) bool { return f.Code == report.ProbablyRemovable }
+func isNeed(f report.Finding) bool    { return f.Code.Has(report.Need) }
 
 // problemTier is the tier of a warning or critical finding that is a problem of the subject.
-func problemTier(f report.Finding) (int, bool) {
+func problemTier(f report.Finding) (check.Tier, bool) {
 	switch role := f.Plays(); {
 	case f.Severity == report.Info:
 	case role == report.RoleCause && f.Severity == report.Critical:
@@ -42,38 +59,33 @@ func problemTier(f report.Finding) (int, bool) {
 	return 0, false
 }
 
-// killedByProbe reports whether a finding is about a container that the kubelet restarted for a failed probe.
-func killedByProbe(f report.Finding) bool {
-	return f.Code == report.RestartedByProbe || f.Code == report.Exit137NotOOM && f.Reason == "ProbeFailed"
-}
-
-// crashCodes are a program's own failures, an imminent OOM kill and thrashing, which no shortage of CPU time outranks.
-var crashCodes = []report.Code{report.ProgramLackedMemory, report.CrashedBySignal, report.CrashLoopBackOff, report.MemoryNearLimit, report.MemoryReclaimThrash}
-
-// podLead answers: what is wrong with this pod?
-func podLead(findings []report.Finding) int {
-	restarted := slices.ContainsFunc(findings, func(f report.Finding) bool {
-		return (killedByProbe(f) || slices.Contains(crashCodes, f.Code)) && f.Severity != report.Info && !f.Past
+// podTiers answer: what is wrong with this pod? The answer about a healthy one shows its memory.
+func podTiers(r check.Ranking, healthy bool) []check.Tier {
+	crashing := slices.ContainsFunc(r.Findings, func(f report.Finding) bool {
+		return (f.Code.Has(report.OutranksCPU) || termination.KilledByProbe(f)) && f.Severity != report.Info && !f.Past
 	})
-	return check.Lead(findings, func(f report.Finding) int {
-		if tier, ok := problemTier(f); ok {
-			if restarted && f.Code.Group() == report.GroupCPU {
-				return tierOver // the restart is the harm; slowedStart decides whose fix applies
-			}
-			return tier
-		}
-		switch role := f.Plays(); {
-		case f.Past && f.Code == report.ExclusiveCPUs:
-			return tierRest + 1 // those of a completed init container
-		case waiting(f):
-			return tierOver
-		case (f.Code == report.ResizePending || f.Code == report.EvictedNodePressure) && f.Headline != "":
+	return r.Each(func(f report.Finding) check.Tier {
+		group, role := f.Code.Group(), f.Plays()
+		switch tier, problem := problemTier(f); {
+		case healthy && f.Code.Has(report.AllClear) && group == report.GroupMemory:
 			return tierDecisive
-		case role == report.RoleCause && f.Code != report.UnitMistake && f.Code.Group() != report.GroupPlacement:
-			return tierCause
-		case f.Code == report.NothingHappened, role == report.RolePast, f.Code == report.UnitMistake:
+		case problem && crashing && group == report.GroupCPU:
+			return tierOver // the restart is the harm; SlowedStart decides whose fix applies
+		case problem:
+			return tier
+		case f.Past && f.Code.Role() == report.RoleContext:
+			return tierLast // such as the CPUs of a completed init container
+		case lifecycle.Waiting(f):
+			return tierOver
+		case f.Code.Has(report.Decisive) && f.Headline != "":
+			return tierDecisive
+		case f.Code.Has(report.Minor):
 			return tierSideNote
-		case f.Code == report.EvidenceMissing, role == report.RoleUnknown && f.Severity != report.Info:
+		case role == report.RoleCause && group != report.GroupPlacement:
+			return tierCause
+		case role == report.RolePast, group == report.GroupEvidence && f.Code.Role() == report.RoleHealthy:
+			return tierSideNote
+		case group == report.GroupEvidence, role == report.RoleUnknown && f.Severity != report.Info:
 			return tierIncomplete
 		case role == report.RoleHealthy:
 			return tierHealthy
@@ -82,30 +94,35 @@ func podLead(findings []report.Finding) int {
 	})
 }
 
-// nodeLead answers: what is wrong with this node, and if nothing is, will its autoscaler remove it?
-func nodeLead(findings []report.Finding) int {
-	draining := has(findings, report.NodeCordoned) && has(findings, report.PDBBlocks, report.SeveralPDBs)
-	drifted := has(findings, report.DriftQueued)
-	return check.Lead(findings, func(f report.Finding) int {
-		removal, role := f.Code.Group() == report.GroupShrinking, f.Plays()
+// nodeTiers answer: what is wrong with this node, and if nothing is, will its autoscaler remove it? With supposed settings, the
+// question is what a restart of the kubelet would do. v is nil unless the node is Karpenter's.
+func nodeTiers(r check.Ranking, v *report.NodeVerdict, supposed bool) []check.Tier {
+	draining := slices.ContainsFunc(r.Findings, cordoned) && check.HasTrait(r.Findings, report.BlocksEviction)
+	drifted, calm := scaledown.Drifted(r.Findings), r.Findings[0].Severity == report.Info
+	tiers := r.Each(func(f report.Finding) check.Tier {
+		scaleDown, role := f.Code.Group() == report.GroupShrinking, f.Plays()
 		switch tier, problem := problemTier(f); {
-		case draining && f.Code == report.NodeCordoned:
+		case supposed && calm && f.Code.Has(report.Decisive) && f.Code.Group() == report.GroupAdmission:
+			return tierUrgent
+		case draining && cordoned(f):
 			return tierOpen // a drain cordons first; what blocks it is the news
-		case problem && (!removal || tier == tierUrgent):
+		case problem && (!scaleDown || tier == tierUrgent):
 			return tier
-		case draining && (f.Code == report.PDBBlocks || f.Code == report.SeveralPDBs):
+		case draining && f.Code.Has(report.BlocksEviction):
 			return tierOver
-		case f.Code == report.NodeRebooting, f.Code == report.ProbablyRemovable && !has(findings, report.NodeRebooting):
+		case removable(f):
+			return tierDecisive + 1 // not while it is rebooting
+		case scaleDown && f.Code.Has(report.Decisive):
 			return tierDecisive
-		case f.Code == report.NotManaged:
+		case role == report.RoleCause && f.Code.Has(report.Minor):
 			return tierMinor
-		case drifted && f.Severity == report.Info && (f.Code == report.ConsolidationNever || f.Code == report.PolicyWhenEmpty):
+		case drifted && f.Severity == report.Info && f.Code.Has(report.ConsolidationOnly):
 			return tierOpen // a drifted node does not wait for consolidation
-		case removal && role == report.RoleCause:
+		case scaleDown && role == report.RoleCause:
 			return tierCause
-		case f.Code == report.ShrinkBlockerUnknown:
+		case scaleDown && role == report.RoleUnknown:
 			return tierOpen
-		case f.Code == report.NodeHealthy:
+		case f.Code.Has(report.Coverage) && f.Code.Role() == report.RoleHealthy:
 			return tierHealthy
 		case role == report.RoleUnknown:
 			return tierUnknown
@@ -116,34 +133,50 @@ func nodeLead(findings []report.Finding) int {
 		}
 		return tierRest
 	})
+	if v != nil && v.Verdict == report.FateBlocked {
+		weighBlockers(r, tiers, v)
+	}
+	return tiers
 }
 
-// supposedLead answers: what would a kubelet restart with other settings do to this node?
-func supposedLead(findings []report.Finding) int {
-	if findings[0].Severity == report.Info {
-		for _, code := range []report.Code{report.RecreatedOtherwise, report.WouldBeAdmittedNow} {
-			if i := slices.IndexFunc(findings, func(f report.Finding) bool { return f.Code == code }); i >= 0 {
-				return i
-			}
+// weighBlockers puts a blocker before the need of a blocked node, unless its fix frees nothing and the node is needed regardless.
+func weighBlockers(r check.Ranking, tiers []check.Tier, v *report.NodeVerdict) {
+	i, consolidates := check.Lead(r.Findings, tiers), scaledown.Consolidates(r.Findings)
+	if isNeed(r.Findings[i]) {
+		i = slices.IndexFunc(r.Findings, func(f report.Finding) bool { return scaledown.Blocks(f) && !isNeed(f) })
+		if i < 0 || !consolidates && r.Findings[i].Severity == report.Info {
+			return
 		}
 	}
-	return nodeLead(findings)
+	blocker := r.Findings[i]
+	futile := r.Tried[i] && !frees(blocker) && consolidates && v.Unblocked == report.FateNeeded && blocker.Code.Has(report.Liftable)
+	if need := slices.IndexFunc(r.Findings, isNeed); need >= 0 && futile && scaledown.Blocks(blocker) {
+		tiers[need] = tierNeeded
+	} else {
+		tiers[i] = tierBlocks
+	}
 }
 
-// keptByPool are the settings of a NodePool that block each of its nodes.
-var keptByPool = []report.Code{report.BudgetZeroNow, report.BudgetZeroAlways, report.BudgetUsedUp, report.BudgetInvalid, report.ConsolidationNever, report.StaticNodePool}
+// poolTiers answer: what keeps this pool from scaling down?
+func poolTiers(r check.Ranking, kind report.Kind, about report.Subject, pool PoolResult) []check.Tier {
+	tiers := faultTiers(r, kind)
+	if asksSize(r.Findings, kind, pool) {
+		weighPool(r, tiers, about, pool)
+	}
+	return tiers
+}
 
-// poolLead answers: what keeps this pool from scaling down? For a budget report, mistakes in the budgets count too.
-func poolLead(findings []report.Finding, kind report.Kind) int {
-	open := has(findings, report.BudgetsOpen)
-	return check.Lead(findings, func(f report.Finding) int {
+// faultTiers rank the findings of a pool without a simulation. For a budget report, mistakes in the budgets count too.
+func faultTiers(r check.Ranking, kind report.Kind) []check.Tier {
+	open := slices.ContainsFunc(r.Findings, func(f report.Finding) bool { return f.Code.Role() == report.RoleHealthy })
+	return r.Each(func(f report.Finding) check.Tier {
 		if tier, ok := problemTier(f); ok {
 			return tier
 		}
 		switch role := f.Plays(); {
 		case f.Severity != report.Info && kind == report.BudgetReport:
 			return tierProblem
-		case open && slices.Contains(keptByPool, f.Code):
+		case open && f.Code.Has(report.PoolWide):
 			return tierMinor // it blocks nothing that a node is waiting for
 		case role == report.RoleCause:
 			return tierCause
@@ -158,13 +191,73 @@ func poolLead(findings []report.Finding, kind report.Kind) int {
 	})
 }
 
-// placementLead answers: who holds this node's CPUs, and is anything wrong with that?
-func placementLead(findings []report.Finding) int {
-	return check.Lead(findings, func(f report.Finding) int {
+// asksSize reports whether the answer about a pool is about its size, because no fault of the pool comes first.
+func asksSize(findings []report.Finding, kind report.Kind, pool PoolResult) bool {
+	return pool.Summary != nil && scaledown.AboutSize(findings[check.Lead(findings, faultTiers(check.Ranking{Findings: findings}, kind))])
+}
+
+// weighPool puts first the blocker of the most nodes whose fix frees any, unless Karpenter is about to remove more than that
+// blocks, or every node is needed.
+func weighPool(r check.Ranking, tiers []check.Tier, about report.Subject, pool PoolResult) {
+	shrinks := 0
+	if i := slices.IndexFunc(r.Findings, removable); i >= 0 {
+		if tiers[i] = tierRemovable; pool.Summary.Settled != nil {
+			shrinks = pool.Summary.Now.Nodes - pool.Summary.Settled.Nodes
+		}
+		if shrinks > 0 {
+			tiers[i] = tierShrinks
+		}
+	}
+	lasting := false // an earlier blocker stays
+	for position, b := range pool.Blocking[:min(len(pool.Blocking), mostCandidates)] {
+		i := findingOf(r.Findings, b)
+		// Only a setting of the whole NodePool can free nodes that are needed one by one.
+		if i < 0 || b.Nodes <= shrinks || b.Freeable == 0 && r.Findings[i].Subject != about {
+			continue
+		}
+		c := check.ShownCheck(r.Findings[i])
+		futile := c != nil && c.Reason == scaledown.ReasonFreesNothing
+		outlasted := lasting && b.Code == report.ConsolidateAfterRunning // waiting does not help while the other blocker stays
+		switch {
+		case !r.Tried[i], frees(r.Findings[i]), !futile && b.Freeable > 0 && !outlasted:
+			tiers[i] = min(tiers[i], tierFrees+check.Tier(position))
+		case b.Freeable > 0, !futile:
+			tiers[i], lasting = min(tiers[i], tierBlocks+check.Tier(position)), true
+		}
+	}
+	if need := slices.IndexFunc(r.Findings, isNeed); need >= 0 && scaledown.NeededNodes(pool.Summary) > 0 {
+		tiers[need] = min(tiers[need], tierNeeded)
+		i := slices.IndexFunc(r.Findings, func(f report.Finding) bool {
+			return isNeed(f) && slices.ContainsFunc(f.Remedies[:min(1, len(f.Remedies))], func(fix report.Remedy) bool { return scaledown.Simulable(f, fix) })
+		})
+		if i >= 0 && (!r.Tried[i] || frees(r.Findings[i])) {
+			tiers[i] = min(tiers[i], tierNeedEnds)
+		}
+	}
+}
+
+// findingOf is the finding that is closest to a blocker; -1 without any.
+func findingOf(findings []report.Finding, b scaledown.Blocking) int {
+	closest := -1
+	for i, f := range findings {
+		switch {
+		case f.Code != b.Code:
+		case f.Subject.Name == b.Example && f.Key == b.Key, f.Subject.Kind == "NodePool" && slices.Contains(strings.Split(f.Key, ","), b.Key):
+			return i
+		case closest < 0, f.Key == b.Key && findings[closest].Key != b.Key:
+			closest = i
+		}
+	}
+	return closest
+}
+
+// placementTiers answer: who holds this node's CPUs, and is anything wrong with that?
+func placementTiers(r check.Ranking) []check.Tier {
+	return r.Each(func(f report.Finding) check.Tier {
 		switch {
 		case f.Severity != report.Info:
 			return tierProblem
-		case f.Code == report.PlacementReplayed, f.Code == report.PlacementNeedsGonePods:
+		case f.Code.Has(report.Decisive):
 			return tierDecisive
 		}
 		return tierRest

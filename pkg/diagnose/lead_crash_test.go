@@ -3,6 +3,7 @@ package diagnose
 import (
 	"testing"
 
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -11,7 +12,7 @@ func TestABusyNodeDoesNotOutrankACrash(t *testing.T) {
 	for past, want := range map[bool]report.Code{false: report.ProgramLackedMemory, true: report.NodeCPUBusy} {
 		findings := []report.Finding{report.NewFinding(report.NodeCPUBusy, report.Proven, subject, ""), report.NewFinding(report.ProgramLackedMemory, report.Likely, subject, "")}
 		findings[1].Past = past
-		if got := findings[podLead(findings)].Code; got != want {
+		if got := findings[check.Lead(findings, podTiers(check.Ranking{Findings: findings}, false))].Code; got != want {
 			t.Errorf("with a crash that is over (%t), %s leads, want %s", past, got, want)
 		}
 	}

@@ -4,14 +4,15 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
 // showLocalTime adds the time of the last container exit and of the answer in the user's time zone. Findings stay in UTC, as
 // Kubernetes and the kernel log report it.
-func (c *podCase) showLocalTime(a *report.Answer, zone *time.Location) {
-	if a == nil || zone == nil {
+func showLocalTime(c *facts.Pod, d *check.Draft, zone *time.Location) {
+	if zone == nil {
 		return
 	}
 	var last time.Time
@@ -26,5 +27,5 @@ func (c *podCase) showLocalTime(a *report.Answer, zone *time.Location) {
 	if !last.IsZero() {
 		text += "; last exit " + last.In(zone).Format(layout)
 	}
-	a.Figures = withFigure(a.Figures, report.Figure{Name: "observed", Text: text})
+	d.ShowFirst(report.Figure{Name: "observed", Text: text})
 }

@@ -13,80 +13,84 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// withPods leads the answer about a node without a fault of its own with the pods that were killed, evicted, rejected,
-// misplaced or not started there: they are why people ask. The findings, and so the exit status, stay those of the node.
-func (n *nodeCase) withPods(own *report.Answer, lead *report.Finding) *report.Answer {
-	const rows = 3
-	minor := lead.Severity == report.Info && (lead.Past || lead.Code == report.NodeImpaired || lead.Code == report.EvictedNodePressure)
-	if !minor && !slices.Contains([]report.Code{report.NodeHealthy, report.EvidenceMissing, report.CgroupV1Unsupported}, lead.Code) {
-		return own
-	}
-	found := n.podTroubles()
-	if len(found) == 0 {
-		return own
-	}
-	out := report.Answer{
-		State: "pods in trouble", Title: report.TitleOf("pods in trouble"), Subject: own.Subject, Code: own.Code, Reason: report.PodsInTrouble, Role: report.RoleCause, Unread: own.Unread, More: own.More,
-		Headline: fmt.Sprintf("at least %d of %s affected", len(found), check.Plural(len(n.Pods), "pod")), Confidence: own.Confidence,
-	}
-	if len(found) == len(n.Pods) {
-		out.Headline = check.Plural(len(found), "pod") + " affected"
-	}
-	if own.Role == report.RoleHealthy && !has(found, report.NodeOOM) {
-		out.Headline += "; the node itself is healthy"
-	} else if own.Code == report.NodeHealthy && !has(found, report.NodeOOM) {
-		out.Headline += "; the node itself looks healthy so far"
-	}
-	for i, f := range found {
-		if len(out.Figures) < rows && !has(found[:i], f.Code) {
-			out.Figures = append(out.Figures, report.Figure{Name: "pod", Text: fmt.Sprintf("%s/%s %s: %s", f.Subject.Namespace, f.Subject.Name, f.Heading(), check.HeadlineOf(f))})
-			out.Cap(f.Confidence)
-		}
-	}
-	if !minor {
-		out.Figures = append(out.Figures, report.Figures(own.Figures).Top(mostFigures-len(out.Figures))...)
-	}
-	worst := found[0]
-	out.Proof = check.Proof(worst.Because)
-	out.Fix = check.FixOf([]report.Remedy{{Summary: "Explain each pod to get its cause and fix, starting with the worst.", Steps: change.ExplainPod(worst.Subject.Namespace, worst.Subject.Name)}})
-	return &out
+// showsPods reports whether the pods of a node matter more than the finding that leads: it has no current fault of its own.
+func showsPods(lead report.Finding) bool {
+	minor := lead.Past || lead.Code == report.NodeImpaired || lead.Code.Has(report.EndsPod)
+	return lead.Code.Has(report.Coverage) || minor && lead.Severity == report.Info
 }
 
-// podTroubles are the gravest finding about the resources of each pod, the worst first. A loop can leave thousands of refused pods, so
-// that not all may be asked. Their cgroups and events are not looked at, as a question about a node does not read them.
-func (n *nodeCase) podTroubles() (out []report.Finding) {
+// describePods leads the answer about a node with the pods that were killed, evicted, rejected, misplaced or not started there:
+// they are why people ask. The findings, and so the exit status, stay those of the node.
+func describePods(n *facts.Node, problems []report.Finding, d *check.Draft) {
+	const rows = 3
+	own := *d
+	d.Restate("pods in trouble")
+	d.Reason, d.Role, d.Figures, d.Status = report.PodsInTrouble, report.RoleCause, nil, ""
+	d.Headline = fmt.Sprintf("at least %d of %s affected", len(problems), check.Plural(len(n.Pods), "pod"))
+	if len(problems) == len(n.Pods) {
+		d.Headline = check.Plural(len(problems), "pod") + " affected"
+	}
+	switch {
+	case own.Code.Role() != report.RoleHealthy, check.Has(problems, report.NodeOOM):
+	case own.Role == report.RoleHealthy:
+		d.Headline += "; the node itself is healthy"
+	default:
+		d.Headline += "; the node itself looks healthy so far"
+	}
+	for i, f := range problems {
+		if len(d.Figures) < rows && !check.Has(problems[:i], f.Code) {
+			d.Figures = append(d.Figures, report.Figure{Name: "pod", Text: fmt.Sprintf("%s/%s %s: %s", f.Subject.Namespace, f.Subject.Name, f.Heading(), check.HeadlineOf(f))})
+			d.Cap(f.Confidence)
+		}
+	}
+	if own.Code.Has(report.Coverage) {
+		d.Figures = append(d.Figures, report.Figures(own.Figures).Top(report.MaxFigures-len(d.Figures))...)
+	}
+	worst := problems[0]
+	d.Proof = check.Proof(worst.Because)
+	d.Remedies = []report.Remedy{{Summary: "Explain each pod to get its cause and fix, starting with the worst.", Steps: change.ExplainPod(worst.Subject.Namespace, worst.Subject.Name)}}
+}
+
+// podsBeforeMinor makes a minor cause, such as the lack of an autoscaler, a side note on a node whose pods have problems.
+func podsBeforeMinor(n *facts.Node, findings []report.Finding) []report.Finding {
+	i := slices.IndexFunc(findings, func(f report.Finding) bool { return f.Code.Has(report.Minor) })
+	// A node that was checked leads anyway. The pods are asked on a copy, because their gaps are not the node's.
+	unchecked := slices.ContainsFunc(findings, func(f report.Finding) bool { return f.Code.Has(report.Coverage) && f.Code.Role() == report.RoleUnknown })
+	if i >= 0 && unchecked && len(podProblems(facts.NewNode(n.Snap, n.Name, n.At))) > 0 {
+		findings[i].Role = report.RoleContext
+	}
+	return findings
+}
+
+// podProblems are the most severe finding about the resources of each pod, the worst first. A loop can leave thousands of rejected
+// pods, so not all of them are asked. Their cgroups and events are not used, because a question about a node does not read them.
+func podProblems(n *facts.Node) (out []report.Finding) {
 	const mostEnded = 30
-	ofRunning := []report.Code{report.NUMASplit}
-	ofEnded := []report.Code{report.ContainerMemoryLimitOOM, report.ContainerStartOOM, report.EvictedNodePressure, report.EvictedLocalStorage, report.TopologyAffinityRefused, report.FitCheckRefused, report.ReadmissionRefused,
-		report.ContainerNotCreated, report.ContainerStartFailed}
 	ended := map[string]int{}
 	for i := range n.Pods {
-		pod, codes := &n.Pods[i], ofRunning
-		if n.endedLately(pod) || waitsToStart(pod) {
+		pod := &n.Pods[i]
+		down := endedLately(n, pod) || waitsToStart(pod)
+		if down {
 			like := fmt.Sprint(facts.Active(pod), facts.Refused(pod.Status), pod.Status.Reason == facts.ReasonEvicted)
 			if ended[like]++; ended[like] > mostEnded {
 				continue
 			}
-			codes = slices.Concat(ofEnded, ofRunning)
 		} else if !facts.Active(pod) {
 			continue
 		}
-		unread := facts.NewUnreadPod(n.Node, pod)
+		unread := facts.NewUnreadPod(n, pod)
 		unread.WithoutEvents = true
-		found := findings(slices.DeleteFunc(n.podOf(unread).questions(), func(q question) bool {
-			return !slices.ContainsFunc(q.codes, func(code report.Code) bool { return slices.Contains(codes, code) })
-		}))
+		found := applyOnly(podRules, unread, func(code report.Code) bool { return code == report.NUMASplit || down && code.Has(report.EndsPod) })
 		if check.Order(found); len(found) > 0 && found[0].Severity != report.Info {
-			n.podOf(unread).entitle(found[:1])
-			out = append(out, found[0])
+			out = append(out, entitle(unread, found[:1])...)
 		}
 	}
 	check.Order(out)
 	return out
 }
 
-// endedLately says whether the pod, or one of its containers, came to a bad end within a day.
-func (n *nodeCase) endedLately(pod *corev1.Pod) bool {
+// endedLately reports whether the pod or one of its containers failed within a day.
+func endedLately(n *facts.Node, pod *corev1.Pod) bool {
 	var last time.Time
 	for _, k := range facts.ContainersOf(pod) {
 		if end := k.End(); end != nil && end.ExitCode != 0 && end.FinishedAt.After(last) {

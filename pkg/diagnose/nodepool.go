@@ -14,6 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/autoscaler"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
@@ -74,23 +75,7 @@ func poolReport(s *snapshot.Snapshot, kind report.Kind, name string, o Options, 
 		}
 		return report.Report{}, &facts.NotFoundError{What: what, Name: name, In: "the collected data", Known: append(c.NodePools(), groups...)}
 	}
-	check.Order(answer.Findings)
-	byKarpenter := slices.Contains(c.NodePools(), name)
-	entitleRemoval(answer.Findings, byKarpenter)
-	if c.Stated(name) {
-		fixInFile(answer.Findings, name)
-	}
-	lead := c.verifyPool(report.Subject{Kind: "NodePool", Name: name}, answer, poolLead(answer.Findings, kind))
-	if answer.Summary != nil && len(answer.Summary.Causes) > 1 {
-		answer.Now = report.Figure{} // the list of causes has the budgets that matter
-	}
-	first := poolAnswer(s, answer.Findings, lead, answer.Now, gaps.List())
-	if answer.Summary != nil && first != nil {
-		answerForPool(first, name, answer.Summary, answer.Findings, lead)
-	}
-	if byKarpenter && first != nil && slices.Contains(keptByPool, first.Code) {
-		first.Status = eventStatus(s, "NodePool", name)
-	}
+	findings, first := c.poolQuestion(s, kind, name, answer, gaps).Answer()
 	return report.Report{
 		APIVersion: report.APIVersion,
 		Kind:       kind,
@@ -98,7 +83,7 @@ func poolReport(s *snapshot.Snapshot, kind report.Kind, name string, o Options, 
 		ObservedAt: metav1.NewTime(at),
 		Versions:   versions,
 		Answer:     first,
-		Findings:   answer.Findings,
+		Findings:   findings,
 		Budgets:    answer.Budgets,
 		Timeline:   answer.Timeline,
 		Zone:       zoneOf(o.Shrink.Zone, answer.Timeline),
@@ -108,10 +93,49 @@ func poolReport(s *snapshot.Snapshot, kind report.Kind, name string, o Options, 
 	}, nil
 }
 
+func (r *Removal) poolQuestion(s *snapshot.Snapshot, kind report.Kind, name string, pool PoolResult, gaps *gap.Log) check.Question {
+	about := report.Subject{Kind: "NodePool", Name: name}
+	byKarpenter := slices.Contains(r.NodePools(), name)
+	q := check.Question{
+		Run:     func() []report.Finding { return pool.Findings },
+		Combine: []func([]report.Finding) []report.Finding{entitleRemoval(byKarpenter)},
+		Try: func(findings []report.Finding, i int) {
+			var complete effect
+			if asksSize(findings, kind, pool) {
+				complete = r.poolEffect
+			}
+			r.verify(about, &findings[i], true, complete)
+		},
+		Verify: func(findings []report.Finding) {
+			r.verifyRest(about, findings)
+			settleFixes(s, findings)
+		},
+		Tiers: func(ranking check.Ranking) []check.Tier { return poolTiers(ranking, kind, about, pool) },
+		Gaps:  gaps.List,
+		Describe: func(findings []report.Finding, lead int, d *check.Draft) {
+			// A list of causes has the budgets that matter, and an answer about open budgets says what they allow.
+			listed := pool.Summary != nil && len(pool.Summary.Causes) > 1
+			if pool.Now.Text != "" && !listed && d.Code.Role() != report.RoleHealthy {
+				d.Figures = append(report.Figures(d.Figures).Top(report.MaxFigures-1), pool.Now)
+			}
+			if pool.Summary != nil {
+				karpenter.DescribePool(name, pool.Summary, findings, lead, d)
+			}
+			if byKarpenter && d.Code.Has(report.PoolWide) {
+				d.Status = eventStatus(s, "NodePool", name)
+			}
+		},
+	}
+	if r.Stated(name) {
+		q.Combine = append(q.Combine, func(findings []report.Finding) []report.Finding { return fixInFile(findings, name) })
+	}
+	return q
+}
+
 const reasonPoolFromFile report.Reason = "NodePoolFromFile"
 
 // fixInFile drops the commands that would edit the cluster's NodePool, where the findings are about one from a file.
-func fixInFile(findings []report.Finding, pool string) {
+func fixInFile(findings []report.Finding, pool string) []report.Finding {
 	for i := range findings {
 		f := &findings[i]
 		if f.Code == report.BudgetWithoutReasons {
@@ -126,6 +150,7 @@ func fixInFile(findings []report.Finding, pool string) {
 			}
 		}
 	}
+	return findings
 }
 
 // unread says why there are no NodePools.

@@ -8,7 +8,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/lifecycle"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/past"
@@ -40,80 +39,6 @@ func (o Options) history(s *snapshot.Snapshot, gaps *gap.Log) *prometheus.Histor
 	return h.told
 }
 
-// toldKills say why memory killed a container, and openKills that nothing left shows it.
-var (
-	toldKills = []report.Code{
-		report.ContainerMemoryLimitOOM, report.PodMemoryLimitOOM, report.NodeAllocatableOOM, report.NodeOOM, report.NUMAConstrainedOOM,
-		report.InitContainerOOM, report.ContainerStartOOM, report.SystemdOOMDKill,
-	}
-	openKills    = []report.Code{report.OOMCauseUnproven, report.SIGKILLUnexplained}
-	toldEnds     = []report.Code{report.CrashedBySignal, report.RestartedByProbe, report.Exit137NotOOM, report.ProgramLackedMemory, report.PodDisrupted, report.SIGKILLUnexplained, report.CrashLoopBackOff}
-	toldThrottle = []report.Code{report.CPUQuotaThrottled, report.CPUQuotaBurstThrottled, report.CPUParentThrottled, report.CPUQuotaOnExclusiveCPUs, report.KernelQuotaBug}
-)
-
-// withPast joins what is known of now with what was stored of before. Where both tell of one cause, a finding that is proven keeps its words and
-// gets the strip of time; else the past speaks. Of a time that was over long ago the present says nothing.
-func (c *podCase) withPast(now []report.Finding, h *prometheus.History) []report.Finding {
-	p := past.NewPod(c.Pod, h)
-	before := check.Apply(past.PodRules, p)
-	if p.Over() {
-		now = nil
-	}
-	for _, f := range before {
-		i := slices.IndexFunc(now, func(n report.Finding) bool { return sameCause(n, f) })
-		switch {
-		case i < 0:
-			now = append(now, f)
-		case now[i].Confidence != report.Proven && (now[i].Code == f.Code || slices.Contains(openKills, now[i].Code) && slices.Contains(toldKills, f.Code)):
-			// It tells of each time, where the present shows the last one at most.
-			f.Because = append(f.Because, now[i].Because...)
-			f.Figures = withStrip(f.Figures, append(slices.Clone(f.Figures), now[i].Figures...))
-			f.Remedies = append(f.Remedies, now[i].Remedies[min(1, len(now[i].Remedies)):]...)
-			now[i] = f
-		default:
-			now[i].Because = append(now[i].Because, f.Because...)
-			now[i].Figures = withStrip(f.Figures, now[i].Figures)
-		}
-	}
-	if len(before) == 0 && !h.Unasked {
-		now = append(now, p.Quiet()...)
-	}
-	return now
-}
-
-// sameCause says whether a finding of now is of what one of the past tells.
-func sameCause(now, before report.Finding) bool {
-	if now.Subject.Container != before.Subject.Container {
-		return false
-	}
-	both := func(codes ...report.Code) bool { return slices.Contains(codes, now.Code) }
-	switch before.Code {
-	case report.ContainerMemoryLimitOOM, report.PodMemoryLimitOOM, report.OOMCauseUnproven, report.ContainerStartOOM:
-		return both(toldKills...) || both(openKills...)
-	case report.ContainerRestarted:
-		return both(toldEnds...)
-	case report.CPUQuotaThrottled, report.CPUQuotaBurstThrottled:
-		return both(toldThrottle...)
-	}
-	return false
-}
-
-// withStrip puts a strip of time before other figures, as many as an answer has room for.
-func withStrip(strip, others []report.Figure) []report.Figure {
-	var out []report.Figure
-	for _, f := range strip {
-		if f.Marks != "" {
-			out = append(out, f)
-		}
-	}
-	for _, f := range others {
-		if len(out) < mostFigures && !slices.ContainsFunc(out, func(x report.Figure) bool { return x.Name == f.Name }) {
-			out = append(out, f)
-		}
-	}
-	return out
-}
-
 // GonePods explains the pods that only the history knows and that had trouble, the worst first: those of a workload that were replaced since.
 func GonePods(s *snapshot.Snapshot, o Options) []report.Report {
 	h := o.history(s, &gap.Log{})
@@ -127,7 +52,7 @@ func GonePods(s *snapshot.Snapshot, o Options) []report.Report {
 	var out []report.Report
 	for _, pod := range past.GonePods(h, pods) {
 		if r := gonePod(s, o, h, &pod); len(r.Findings) > 0 && r.Findings[0].Severity != report.Info {
-			out = append(out, settled(s, r))
+			out = append(out, r)
 		}
 	}
 	slices.SortStableFunc(out, func(a, b report.Report) int {
@@ -176,13 +101,14 @@ func byEvents(s *snapshot.Snapshot, o Options, namespace, name string) (report.R
 	if len(findings) == 0 {
 		return report.Report{}, false
 	}
+	findings, answer := questionOf(s, findings).Answer()
 	return report.Report{
 		APIVersion: report.APIVersion,
 		Kind:       report.PodReport,
 		Metadata:   report.Metadata{Namespace: pod.Namespace, Name: name, UID: string(pod.UID)},
 		ObservedAt: metav1.NewTime(n.At),
 		Versions:   n.Versions(),
-		Answer:     check.AnswerOf(findings, nil),
+		Answer:     answer,
 		Findings:   findings,
 	}, true
 }
@@ -191,26 +117,18 @@ func gonePod(s *snapshot.Snapshot, o Options, h *prometheus.History, pod *corev1
 	n := facts.NewNode(s, pod.Spec.NodeName, o.At)
 	there, _ := s.Pods() // of none is known what it has in common with this one
 	c := past.NewGonePod(facts.NewUnreadPod(n, pod), h, there)
-	findings := check.Apply(past.PodRules, c)
-	if o.Container != "" {
-		findings = onlyContainer(findings, o.Container)
-	}
-	if len(findings) == 0 {
-		findings = c.Quiet()
-	}
-	check.Order(findings)
-	if len(findings) > 0 && findings[0].Code != report.EvictedNodePressure {
-		findings[0].Figures = append(findings[0].Figures, c.Gone())
-	}
 	gaps := &gap.Log{}
 	o.history(s, gaps)
+	q := questionOf(s, c.FindingsOfGone(o.Container))
+	q.Gaps = gaps.List
+	findings, answer := q.Answer()
 	return report.Report{
 		APIVersion: report.APIVersion,
 		Kind:       report.PodReport,
 		Metadata:   report.Metadata{Namespace: pod.Namespace, Name: pod.Name, Node: pod.Spec.NodeName},
 		ObservedAt: metav1.NewTime(n.At),
 		Versions:   n.Versions(),
-		Answer:     check.AnswerOf(findings, gaps.List()),
+		Answer:     answer,
 		Findings:   findings,
 		Gaps:       gaps.List(),
 	}

@@ -88,7 +88,7 @@ func TestWaitingStandsBehindKills(t *testing.T) {
 	if a := explain(b, Options{}).Answer; a.Code == report.EvidenceMissing {
 		t.Errorf("%+v", a)
 	}
-	if a := explain(b, Options{Container: "side"}).Answer; a.State == notStarted && !strings.Contains(a.Subject, "side") {
+	if a := explain(b, Options{Container: "side"}).Answer; a.State == "not started" && !strings.Contains(a.Subject, "side") {
 		t.Errorf("%+v", a)
 	}
 }
@@ -103,7 +103,7 @@ func TestWaitingPodsInLists(t *testing.T) {
 	healthy := of("runs", "healthy", "")
 	healthy.Findings[0].Code = "memory-healthy"
 	var names []string
-	for _, v := range Verdicts([]report.Report{healthy, of("a", notStarted, "ImagePullBackOff"), of("b", notScheduled, "Unschedulable"), of("c", notStarted, "ImagePullBackOff")}) {
+	for _, v := range Verdicts([]report.Report{healthy, of("a", "not started", "ImagePullBackOff"), of("b", "not scheduled", "Unschedulable"), of("c", "not started", "ImagePullBackOff")}) {
 		for _, p := range v.Pods {
 			names = append(names, p.Name)
 		}

@@ -1,16 +1,54 @@
 package diagnose
 
 import (
+	"slices"
+
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/admission"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/coverage"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/cpu"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/evictions"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/kubelet"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/lifecycle"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/memory"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/nodes"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/pids"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/placement"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/termination"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/units"
 	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// podRules are those that speak of a pod.
-var podRules = []check.Rule[*podCase]{
-	{Codes: []report.Code{report.CgroupV1Unsupported}, Find: podCgroupV1},
+// The rules of all themes. Their order does not matter, because findings are sorted.
+var (
+	podRules = slices.Concat(coverage.PodRules, cpu.PodRules, memory.PodRules, termination.PodRules, units.PodRules, evictions.PodRules,
+		pids.PodRules, lifecycle.PodRules, placement.PodRules, kubelet.PodRules, admission.PodRules)
+	nodeRules = slices.Concat(coverage.NodeRules, cpu.NodeRules, memory.NodeRules, evictions.NodeRules, pids.NodeRules,
+		kubelet.NodeRules, nodes.NodeRules, placement.NodeRules, admission.NodeRules)
+)
+
+// The rules that read other findings, in the order to apply them.
+var (
+	// presentCombiners complete what is known of a pod now, and podCombiners see its history too.
+	presentCombiners = []check.Combiner[*facts.Pod]{coverage.WeighCgroupV1, lifecycle.StillWaiting, coverage.EvidenceMissing, cpu.UnmeasuredQuota}
+	podCombiners     = []check.Combiner[*facts.Pod]{coverage.PodUsage, coverage.NodePressure, memory.ShowUntiedKill, termination.SlowedStart, {Combine: entitle}}
+	nodeCombiners    = []check.Combiner[*facts.Node]{nodes.Healthy, nodes.SilentAfterOOM, coverage.NodeUsage}
+)
+
+// simulator answers whatif and --set.
+var simulator = admission.Simulator{Start: kubelet.StartRules, Cores: kubelet.CoreRules, Placement: placement.PodRules, Verify: settleFixes}
+
+// applyOnly runs the rules that can report a wanted code.
+func applyOnly[S any](rules []check.Rule[S], subject S, wanted func(report.Code) bool) []report.Finding {
+	return check.Apply(slices.DeleteFunc(slices.Clone(rules), func(r check.Rule[S]) bool { return !slices.ContainsFunc(r.Codes, wanted) }), subject)
 }
 
-// nodeRules are those that speak of a node.
-var nodeRules = []check.Rule[*nodeCase]{
-	{Codes: []report.Code{report.CgroupV1Unsupported}, Find: nodeCgroupV1},
+// questionOf is the question for findings that are already known.
+func questionOf(s *snapshot.Snapshot, found []report.Finding) check.Question {
+	return check.Question{
+		Run:    func() []report.Finding { return found },
+		Verify: func(findings []report.Finding) { settleFixes(s, findings) },
+	}
 }

@@ -3,13 +3,15 @@ package diagnose
 import (
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/admission"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/past"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
+
+var has = check.Has
 
 func families() []bundletest.Family {
 	return []bundletest.Family{nodesFamily(), evidenceFamily(), cgroupsFamily(), startCheckedFamily()}
@@ -31,12 +33,21 @@ func TestEveryCodeHasItsData(t *testing.T) {
 // The rules that are registered can give the codes of the catalogue, and no
 // others.
 func TestRegisteredCodes(t *testing.T) {
-	registered := map[report.Code]bool{report.EvidenceMissing: true, report.NodeHealthy: true, report.NothingHappened: true} // given where no rule speaks
-	registered[report.RecreatedOtherwise] = true                                                                             // given of supposed settings
-	registered[report.PodNotCreated] = true                                                                                  // given of workloads without pods
-	n := newNodeCase(bundletest.ThrottledPod(t).Open(), "smt2", time.Time{})
-	for _, q := range slices.Concat(n.questions(), n.pod(&n.Pods[0]).questions()) {
-		for _, code := range q.codes {
+	registered := map[report.Code]bool{
+		report.NothingHappened:    true, // of a history without findings
+		report.RecreatedOtherwise: true, // of supposed settings
+		report.PodNotCreated:      true, // of workloads without pods
+	}
+	for _, code := range bundletest.Codes(podRules, nodeRules) {
+		registered[code] = true
+	}
+	for _, r := range slices.Concat(presentCombiners, podCombiners) {
+		for _, code := range r.Codes {
+			registered[code] = true
+		}
+	}
+	for _, r := range nodeCombiners {
+		for _, code := range r.Codes {
 			registered[code] = true
 		}
 	}

@@ -103,27 +103,30 @@ func Scan(s *snapshot.Snapshot, scope Scope, o Options) (report.Report, error) {
 
 // scannedHost is a node whose pods are scanned.
 type scannedHost struct {
-	*nodeCase
+	*facts.Node
 	// gaps are those of its first pod. The log of a node grows with each pod, and its rows share their cause.
 	gaps []report.Gap
 }
 
 func (c *scanner) host(name string) *scannedHost {
 	if c.hosts[name] == nil {
-		c.hosts[name] = &scannedHost{nodeCase: newNodeCase(c.s, name, c.options.At)}
+		c.hosts[name] = &scannedHost{Node: facts.NewNode(c.s, name, c.options.At)}
 		c.hosts[name].NoClock, c.hosts[name].PodMetrics = c.noClock, c.metrics
 	}
 	return c.hosts[name]
 }
 
 // report is as much of a pod's report as a row needs. Its ranking and its fix are those of explain.
-func (h *scannedHost) report(c *podCase, findings []report.Finding) report.Report {
-	slowedStart(c.Pod, findings)
-	verifyPod(c.Pod, findings)
-	if h.gaps == nil {
-		h.gaps = h.Gaps.List()
+func (h *scannedHost) report(pod *corev1.Pod, o Options) report.Report {
+	q := podQuestion(facts.NewPod(h.Node, pod), o)
+	q.Gaps = func() []report.Gap {
+		if h.gaps == nil {
+			h.gaps = h.Gaps.List()
+		}
+		return h.gaps
 	}
-	return report.Report{Metadata: report.Metadata{Namespace: c.Object.Namespace, Name: c.Object.Name, Node: h.Name}, Answer: c.answer(findings, h.gaps), Findings: findings}
+	findings, answer := q.Answer()
+	return report.Report{Metadata: report.Metadata{Namespace: pod.Namespace, Name: pod.Name, Node: h.Name}, Answer: answer, Findings: findings, Gaps: h.gaps}
 }
 
 // wants says whether a pod is one that is looked at.
@@ -212,8 +215,7 @@ func (c *scanner) judge(look *workload.Look, pods []*corev1.Pod) {
 	said := ""
 	for _, pod := range pods {
 		host := c.host(pod.Spec.NodeName)
-		p := host.pod(pod)
-		r := host.report(p, p.findings(c.options))
+		r := host.report(pod, c.options)
 		j := scan.Judged{
 			Report: r, Of: scan.SubjectOf(look.Of), Pods: look.Pods, Down: look.Down, Nodes: len(look.On), Since: c.since(look, pod), Last: look.Last,
 			Owner: c.ownerOf(pod.Labels, pod.Namespace), Pool: c.poolOf(pod.Spec.NodeName), Begins: c.begins(pod),

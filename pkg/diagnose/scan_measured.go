@@ -6,7 +6,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/coverage"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/cpu"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/top"
 	"github.com/noderes/kubectl-noderes/pkg/internal/debugpod"
@@ -32,8 +34,8 @@ func (c *scanner) measured(pods map[string]*corev1.Pod) {
 	judged, measured := c.withEvidence(pods)
 	for _, pod := range judged {
 		node := pod.Spec.NodeName
-		found := c.host(node).pod(pod).findings(c.options)
-		if measured[pod.Namespace+"/"+pod.Name] && slices.ContainsFunc(found, func(f report.Finding) bool { return unchecked(&f) }) {
+		found := podQuestion(facts.NewPod(c.host(node).Node, pod), c.options).Findings()
+		if measured[pod.Namespace+"/"+pod.Name] && slices.ContainsFunc(found, coverage.Unchecked) {
 			c.out.Pods.Measured-- // it has figures, but too few for the rules
 		}
 		warnings := slices.DeleteFunc(found, func(f report.Finding) bool {

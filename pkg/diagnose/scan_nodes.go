@@ -101,15 +101,12 @@ func (c *scanner) node(node *corev1.Node) {
 			since = earliest(since, cond.LastTransitionTime.Time)
 		}
 	}
-	n := c.host(node.Name)
-	found := findings(n.questions())
-	n.DoubtConfig(found)
-	check.Order(found)
+	found, answer := nodeQuestion(c.host(node.Name).Node).Answer() // the rows of its pool say what keeps it
 	if len(found) == 0 {
 		return
 	}
 	c.judged = append(c.judged, scan.Judged{
-		Report: report.Report{Metadata: report.Metadata{Name: node.Name}, Answer: conclude(c.s, found, nodeLead(found), nil), Findings: found},
+		Report: report.Report{Metadata: report.Metadata{Name: node.Name}, Answer: answer, Findings: found},
 		Owner:  node.Labels[c.scope.OwnerLabel], Pool: node.Labels[karpenter.NodePoolLabel], Since: since,
 	})
 	if of := c.unreached[node.Name]; of != nil {

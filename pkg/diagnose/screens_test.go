@@ -124,7 +124,7 @@ func TestFindingPagesShowRealOutput(t *testing.T) {
 				}
 				alone, answer := r, *r.Answer
 				if alone.Findings = []report.Finding{f}; !leading {
-					answer = *check.AnswerOf(alone.Findings, nil)
+					answer = *check.NewAnswer(check.DraftOf(alone.Findings, 0))
 				}
 				answer.More, answer.Unread = 0, ""
 				alone.Answer = &answer

@@ -4,11 +4,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -78,8 +78,9 @@ func TestUnread(t *testing.T) {
 	b.Forget(b.Root("sys/devices/system"))
 	b.ForgetTree()
 	b.Forget("nodes/" + b.Node + "/lscpu.txt")
-	n := newNodeCase(b.Open(), b.Node, time.Time{})
-	if got, want := n.unread(), "its checkpoints, the machine's topology, which its configuration must match and its cgroups could not be read"; got != want {
-		t.Errorf("%q, want %q", got, want)
+	findings := explainNode(b, Options{}).Findings
+	want := "its checkpoints, the machine's topology, which its configuration must match and its cgroups could not be read"
+	if i := check.Index(findings, report.EvidenceMissing); i < 0 || !strings.Contains(findings[i].Summary, want) {
+		t.Errorf("no finding says %q: %+v", want, findings)
 	}
 }

@@ -22,7 +22,7 @@ type statusReasons struct {
 	container                facts.Container
 }
 
-func (c *podCase) statusReasons(container string) statusReasons {
+func statusOf(c *facts.Pod, container string) statusReasons {
 	s := statusReasons{pod: c.Object.Status.Reason}
 	for _, cond := range c.Object.Status.Conditions {
 		if cond.Type == corev1.PodScheduled && cond.Status == corev1.ConditionFalse {
@@ -48,33 +48,33 @@ func (c *podCase) statusReasons(container string) statusReasons {
 
 // title is the reason that a finding explains, "" if the status has none for it.
 func (s statusReasons) title(f report.Finding) string {
-	switch title := report.TitleOf(f.Happened()); {
-	case f.Plays() == report.RolePast, f.Code == report.OOMVictimChild, f.Code == report.NestedCgroupOOM:
-	case title == "OOM kill" && s.terminated == "OOMKilled":
+	switch category := f.Category(); {
+	case f.Plays() == report.RolePast, f.Code.Has(report.ChildProcess):
+	case category == report.CategoryOOMKill && s.terminated == "OOMKilled":
 		return s.terminated
-	case title == "Evicted", title == "Rejected" && f.Code != report.ResizeInfeasible:
+	case category == report.CategoryEvicted, category == report.CategoryRejected && !f.Code.Has(report.Standing):
 		return s.pod
-	case title == "Not started" && s.waiting == "CrashLoopBackOff" && s.terminated != "Error":
+	case category == report.CategoryNotStarted && s.waiting == "CrashLoopBackOff" && s.terminated != "Error":
 		return cmp.Or(s.terminated, s.waiting)
-	case title == "Not started":
+	case category == report.CategoryNotStarted:
 		return cmp.Or(s.pod, s.waiting, s.terminated)
-	case title == "Terminated" && s.waiting == "CrashLoopBackOff":
+	case category == report.CategoryTerminated && s.waiting == "CrashLoopBackOff":
 		return s.waiting
 	}
 	return ""
 }
 
-// line is the Status line: every reason that the title does not show, the exit code and the restarts.
-func (s statusReasons) line(title string) string {
+// line is the Status line: every reason but the one that is shown as the title, the exit code and the restarts.
+func (s statusReasons) line(shown string) string {
 	var parts []string
 	for _, reason := range []string{s.pod, s.waiting, s.terminated} {
-		if reason != "" && reason != title && !slices.Contains(parts, reason) {
+		if reason != "" && reason != shown && !slices.Contains(parts, reason) {
 			parts = append(parts, reason)
 		}
 	}
 	if k := s.container; k.Status != nil {
 		if end := k.End(); end != nil && end.ExitCode != 0 && k.Status.State.Running != nil {
-			if s.terminated != "" && s.terminated != title {
+			if s.terminated != "" && s.terminated != shown {
 				parts[len(parts)-1] = "last terminated with " + s.terminated
 			}
 			parts = slices.Insert(parts, 0, "Running")
@@ -94,37 +94,33 @@ func (s statusReasons) line(title string) string {
 }
 
 // entitle gives the pod's findings the reasons that they explain.
-func (c *podCase) entitle(findings []report.Finding) {
+func entitle(c *facts.Pod, findings []report.Finding) []report.Finding {
 	for i, f := range findings {
 		if f.Subject.Kind == "Pod" && (f.Severity != report.Info || f.Plays() == report.RoleCause) {
-			findings[i].Title = check.Cut(c.statusReasons(f.Subject.Container).title(f), longestTitle)
+			findings[i].Title = check.Cut(statusOf(c, f.Subject.Container).title(f), longestTitle)
 		}
 	}
+	return findings
 }
 
 // longestTitle bounds a reason, which is an untrusted string.
 const longestTitle = 40
 
 // entitleRemoval uses each autoscaler's own term for a node that it does not remove.
-func entitleRemoval(findings []report.Finding, byKarpenter bool) {
-	for i, f := range findings {
-		switch {
-		case f.Title != "":
-		case f.Code == report.NotManaged:
-			findings[i].Title = "Not autoscaled"
-		case f.Code == report.BudgetWithoutReasons:
-			findings[i].Title = "Blocked at times"
-		case f.Code == report.BudgetOneBarsMultiNode:
-			findings[i].Title = "Consolidation limited"
-		case f.Code == report.ConsolidationRecheckDue:
-			findings[i].Title = "Waiting"
-		case (f.Code == report.BudgetZeroAlways || f.Code == report.BudgetZeroNow) && f.Key == "Drifted":
-			findings[i].Title = "Drift blocked"
-		case f.Code == report.BudgetsOpen:
-			findings[i].Title = "Disruption allowed"
-		case f.Heading() == report.TitleOf(report.PDBBlocks.State()) && !byKarpenter:
-			findings[i].Title = "Scale-down blocked"
+func entitleRemoval(byKarpenter bool) func([]report.Finding) []report.Finding {
+	return func(findings []report.Finding) []report.Finding {
+		for i, f := range findings {
+			switch entry, _ := report.Lookup(f.Code); {
+			case f.Title != "":
+			case entry.Heading != "":
+				findings[i].Title = entry.Heading
+			case f.Code.Has(report.PoolWide) && f.Key == "Drifted":
+				findings[i].Title = "Drift blocked"
+			case f.Category() == report.CategoryBlocked && !byKarpenter:
+				findings[i].Title = report.TitleScaleDownBlocked
+			}
 		}
+		return findings
 	}
 }
 
@@ -140,11 +136,4 @@ func eventStatus(s *snapshot.Snapshot, kind, name string) string {
 		return ""
 	}
 	return check.Cut(last.Reason+": "+last.Message, 2*check.LongestHeadline-26)
-}
-
-// retitle follows a state that the answer has in place of its finding's.
-func retitle(a *report.Answer, lead report.Finding) {
-	if a != nil && report.TitleOf(a.State) != report.TitleOf(lead.Happened()) {
-		a.Title = report.TitleOf(a.State)
-	}
 }

@@ -9,7 +9,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/lifecycle"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/scan"
@@ -33,14 +32,14 @@ func NotCreated(s *snapshot.Snapshot, sel workload.Selection, o Options) []repor
 }
 
 func refusedReport(n *facts.Node, r lifecycle.Refusal) report.Report {
-	findings := []report.Finding{lifecycle.NotCreated(n, r)}
+	findings, answer := questionOf(n.Snap, []report.Finding{lifecycle.NotCreated(n, r)}).Answer()
 	return report.Report{
 		APIVersion: report.APIVersion,
 		Kind:       report.PodReport,
 		Metadata:   report.Metadata{Namespace: r.Of.Namespace, Name: r.Of.Name},
 		ObservedAt: metav1.NewTime(n.At),
 		Versions:   n.Versions(),
-		Answer:     check.AnswerOf(findings, nil),
+		Answer:     answer,
 		Findings:   findings,
 	}
 }

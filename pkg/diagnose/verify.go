@@ -39,7 +39,6 @@ func settleFixes(s *snapshot.Snapshot, findings []report.Finding) {
 			}
 			remedies[j] = check.Spelled(r)
 		}
-		slices.SortStableFunc(remedies, func(a, b report.Remedy) int { return compareBools(check.Failed(a), check.Failed(b)) })
 		findings[i].Remedies = remedies
 	}
 }
@@ -61,30 +60,4 @@ func resolved(s *snapshot.Snapshot, steps change.Steps) (change.Steps, error) {
 		}
 	}
 	return steps, errors.Join(errs...)
-}
-
-// compareBools puts false first.
-func compareBools(a, b bool) int {
-	switch {
-	case a == b:
-		return 0
-	case b:
-		return -1
-	}
-	return 1
-}
-
-// settled finishes a report whose answer was made from its findings without the driver's ranking.
-func settled(s *snapshot.Snapshot, r report.Report) report.Report {
-	if r.Answer == nil || len(r.Findings) == 0 {
-		return r
-	}
-	lead := max(0, slices.IndexFunc(r.Findings, func(f report.Finding) bool { return f.Code == r.Answer.Code }))
-	settleFixes(s, r.Findings)
-	check.Mark(r.Findings, lead)
-	retitle(r.Answer, r.Findings[lead])
-	if r.Answer.Fix != nil && len(r.Answer.Fix.Edits) > 0 {
-		r.Answer.Fix = check.FixOf(r.Findings[lead].Remedies)
-	}
-	return r
 }

@@ -25,10 +25,10 @@ func BenchmarkFixCheck(b *testing.B) {
 				if err != nil {
 					b.Fatal(err)
 				}
-				c := newNodeCase(s, pod.Spec.NodeName, time.Time{}).pod(pod)
-				findings := c.findings(Options{})
+				c := facts.NewPod(facts.NewNode(s, pod.Spec.NodeName, time.Time{}), pod)
+				findings := podQuestion(c, Options{}).Findings()
 				explained := time.Now()
-				verifyPod(c.Pod, findings)
+				verifyPod(c, findings)
 				settleFixes(s, findings)
 				explaining, checking = explaining+explained.Sub(start), checking+time.Since(explained)
 			}

@@ -11,48 +11,18 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Reasons of checks about one node.
-const (
-	reasonNodeNeeded  report.Reason = "NodeNeeded"  // the node stays without any blocker too
-	reasonAllBlockers report.Reason = "AllBlockers" // the fix joins those of several blockers
-)
-
-// liftable are the blockers that a change or time removes. They do not lead the answer about a node that is needed anyway.
-var liftable = []report.Code{
-	report.ConsolidationNever, report.PolicyWhenEmpty, report.NodeDoNotDisrupt, report.PodDoNotDisrupt, report.PDBBlocks, report.SeveralPDBs,
-	report.BudgetZeroNow, report.BudgetZeroAlways, report.ConsolidateAfterRunning,
+// tryForNode checks the fixes of findings[i]. If they leave the node blocked, it adds the fix that lifts all blockers together.
+func (r *Removal) tryForNode(about report.Subject, v *report.NodeVerdict, findings []report.Finding, i int) {
+	r.verify(about, &findings[i], true, nil)
+	if f := findings[i]; v != nil && v.Verdict == report.FateBlocked && scaledown.Blocks(f) && !f.Code.Has(report.Need) && !frees(f) {
+		r.liftAll(about, findings, i)
+	}
 }
 
-// verifyNode checks the fixes of what keeps a node, adjusts them in place, and returns the finding that leads now. The findings are
-// ranked. A blocker leads with the changes that free the node together, and gives way where the node is needed regardless.
-func (r *Removal) verifyNode(about report.Subject, findings []report.Finding, lead int) int {
-	defer r.verifyRest(about, findings)
-	v := r.verdictOf(about.Name, findings)
-	isNeed := func(f report.Finding) bool { return scaledown.IsNeed(f.Code) }
-	// Drift and drains remove a node whether or not that saves anything.
-	consolidates := v != nil && !has(findings, report.DriftQueued, report.NodeCordoned)
-	if i := slices.IndexFunc(findings, func(f report.Finding) bool { return blocks(f) && !isNeed(f) }); v != nil && i >= 0 && isNeed(findings[lead]) && v.Verdict == report.FateBlocked &&
-		(consolidates || findings[i].Severity != report.Info) {
-		lead = i
-	}
-
-	first := r.verify(about, &findings[lead], true, nil)
-	if v == nil || v.Verdict != report.FateBlocked || !blocks(findings[lead]) || first != nil && len(first.Frees) > 0 {
-		return lead
-	}
-	if r.liftAll(about, findings, lead) || !consolidates || v.Unblocked != report.FateNeeded || !slices.Contains(liftable, findings[lead].Code) {
-		return lead
-	}
-	if slices.ContainsFunc(findings, isNeed) {
-		lead = check.Lead(findings, func(f report.Finding) int {
-			if isNeed(f) {
-				return tierCause
-			}
-			return tierRest
-		})
-		r.verify(about, &findings[lead], true, nil)
-	}
-	return lead
+// frees reports whether the fix of a finding frees a node in the simulation.
+func frees(f report.Finding) bool {
+	c := check.ShownCheck(f)
+	return c != nil && len(c.Frees) > 0
 }
 
 // verdictOf is nil unless the node is Karpenter's.
@@ -66,7 +36,7 @@ func (r *Removal) verdictOf(name string, found []report.Finding) *report.NodeVer
 // nodeEffect says what becomes of the node after a fix for f.
 func (r *Removal) nodeEffect(after *Removal, name string, f report.Finding, found []report.Finding, out *report.Check) {
 	v := after.verdictOf(name, found)
-	if v == nil || out.Outcome != report.Clears || !blocks(f) || v.Verdict == report.FateLeaving {
+	if v == nil || out.Outcome != report.Clears || !scaledown.Blocks(f) || v.Verdict == report.FateLeaving {
 		return
 	}
 	open := v.Verdict != report.FateBlocked
@@ -75,12 +45,12 @@ func (r *Removal) nodeEffect(after *Removal, name string, f report.Finding, foun
 		out.Detail = "Karpenter then deletes the node"
 	case v.Verdict == report.FateReplaced:
 		out.Detail = "Karpenter then replaces the node with " + v.Replacement
-	case open && after.removes(name) && !(scaledown.IsNeed(f.Code) && r.removes(name)):
+	case open && after.removes(name) && !(f.Code.Has(report.Need) && r.removes(name)):
 		out.Detail = "Karpenter then consolidates the node along with others"
-	case has(found, report.DriftQueued):
+	case scaledown.Drifted(found):
 		return
 	case v.Verdict == report.FateNeeded, v.Unblocked == report.FateNeeded:
-		if out.Reason = reasonNodeNeeded; scaledown.IsNeed(f.Code) {
+		if out.Reason = scaledown.ReasonNodeNeeded; f.Code.Has(report.Need) {
 			out.Outcome, out.Detail = report.Fails, "the node is still needed after the change."
 		} else if open {
 			out.Detail = "the change lifts this blocker but frees nothing: the node is needed."
@@ -108,7 +78,7 @@ func (r *Removal) removes(node string) bool {
 const mostRounds = 3
 
 // liftAll puts a remedy first in findings[lead] that lifts every blocker of the node, if that frees the node.
-func (r *Removal) liftAll(about report.Subject, findings []report.Finding, lead int) bool {
+func (r *Removal) liftAll(about report.Subject, findings []report.Finding, lead int) {
 	remedy, ok := r.joined(about, findings, lead, false)
 	if !ok && slices.ContainsFunc(remedy.Steps.Edits(), func(e change.Edit) bool { return e.Subresource == "scale" }) {
 		remedy, ok = r.joined(about, findings, lead, true) // another replica can take the capacity that the node's pods need
@@ -116,7 +86,6 @@ func (r *Removal) liftAll(about report.Subject, findings []report.Finding, lead 
 	if ok {
 		findings[lead].Remedies = slices.Insert(slices.DeleteFunc(findings[lead].Remedies, func(own report.Remedy) bool { return own.Steps.Equal(remedy.Steps) }), 0, remedy)
 	}
-	return ok
 }
 
 // joined takes the first fix of each blocker. ok is false unless they free the node.
@@ -127,13 +96,13 @@ func (r *Removal) joined(about report.Subject, found []report.Finding, lead int,
 	for round, in := 0, r; round < mostRounds; round++ {
 		before := len(parts)
 		for _, f := range found {
-			if !blocks(f) || scaledown.IsNeed(f.Code) {
+			if !scaledown.Blocks(f) || f.Code.Has(report.Need) {
 				continue
 			}
 			i := slices.IndexFunc(f.Remedies, func(fix report.Remedy) bool {
-				return simulable(f, fix) && !check.Failed(fix) && !(noScaling && fix.Steps.Edits()[0].Subresource == "scale")
+				return scaledown.Simulable(f, fix) && !check.Failed(fix) && !(noScaling && fix.Steps.Edits()[0].Subresource == "scale")
 			})
-			if i < 0 || !slices.Contains(configured, f.Code) && !slices.Contains(budgetCodes, f.Code) {
+			if i < 0 || !f.Code.Has(report.Simulated|report.Budgeted) {
 				return all, false
 			}
 			if fix := f.Remedies[i]; !slices.ContainsFunc(parts, func(part report.Remedy) bool { return part.Steps.Equal(fix.Steps) }) {
@@ -157,36 +126,7 @@ func (r *Removal) joined(about report.Subject, found []report.Finding, lead int,
 	all.Summary = parts[0].Summary
 	if len(parts) > 1 {
 		all.Summary = fmt.Sprintf("Lift all blockers together: %s.", strings.Join(names, "; "))
-		all.Check.Reason = reasonAllBlockers
+		all.Check.Reason = scaledown.ReasonAllBlockers
 	}
 	return all, len(all.Check.Frees) > 0
-}
-
-// covered reports whether a finding about the NodePool adds nothing to the need that leads.
-func covered(lead, f report.Finding) bool {
-	return f.Code == report.NodePoolLimitReached && lead.Code == report.PodsFitNowhere && lead.Reason == "LimitsExceeded" ||
-		f.Code == report.BudgetOneBarsMultiNode && f.Severity == report.Info && scaledown.IsNeed(lead.Code)
-}
-
-// foldBlockers keeps the screen from repeating what the answer about a node covers, and from offering fixes that free nothing.
-func (r *Removal) foldBlockers(name string, out *report.Answer, findings []report.Finding, lead int) {
-	n := r.NodeNamed(name)
-	if n == nil || !n.State.Managed() || !blocks(findings[lead]) {
-		return
-	}
-	needed := scaledown.IsNeed(out.Code) && !has(findings, report.DriftQueued, report.NodeCordoned)
-	joined := out.Fix != nil && out.Fix.Check != nil && out.Fix.Check.Reason == reasonAllBlockers
-	freed := out.Fix != nil && out.Fix.Check != nil && len(out.Fix.Check.Frees) > 0
-	for i, f := range findings {
-		if i != lead && (covered(findings[lead], f) || blocks(f) && (needed || joined || scaledown.IsNeed(f.Code) && (freed || f.Consequence))) {
-			findings[i].Repeats = true
-		}
-	}
-	var names []string
-	for _, cause := range r.karpenter.Blockers(n, findings) {
-		names = append(names, cause.Name)
-	}
-	if needed && len(names) > 0 {
-		out.Figures = append(slices.Clip(out.Figures), report.Figure{Name: "note", Text: "Also blocked by " + scaledown.Some(names) + ". The node is needed regardless."})
-	}
 }

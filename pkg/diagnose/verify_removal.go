@@ -19,34 +19,6 @@ const maxVariants = 8
 
 var errTooManyFixes = errors.New("too many fixes")
 
-// configured are the codes that objects alone decide, so that their fix has to make them disappear.
-// The others wait for Karpenter, a provider or the clock.
-var configured = []report.Code{
-	report.ConsolidationNever, report.PolicyWhenEmpty, report.NodePoolNotFound, report.MissingPriceLabels, report.NodePoolLimitReached,
-	report.NodeDoNotDisrupt, report.PodDoNotDisrupt, report.DoNotDisruptIgnored, report.PDBBlocks, report.SeveralPDBs, report.DestinationConsolidateAfter,
-	report.CAScaleDownDisabled, report.CAPodNotSafeToEvict, report.CAPodWithoutController, report.CASystemPodWithoutPDB, report.CALocalStorage,
-}
-
-// budgetCodes are decided by the disruption budgets of a NodePool.
-var budgetCodes = []report.Code{
-	report.BudgetZeroNow, report.BudgetZeroAlways, report.BudgetInvalid, report.BudgetInert,
-	report.BudgetWithoutReasons, report.BudgetDefaultReplaced, report.BudgetOneBarsMultiNode,
-}
-
-// notBlockers are causes that do not keep a node.
-var notBlockers = []report.Code{
-	report.ProbablyRemovable, report.ConsolidationRecheckDue, report.AlreadyDisrupting, report.NotManaged, report.ExpiryIgnoresBudget,
-	report.DriftQueued, report.DriftLoop, report.RepairQueued, report.RepairIgnoresBudget, report.NodePoolLimitReached,
-}
-
-// blocks reports whether a finding keeps a node from being removed.
-func blocks(f report.Finding) bool {
-	// A drain that was held for long looks overdue in the moment that it is released.
-	released := f.Code == report.DrainStuck && f.Reason == "PodsNotEvicted"
-	moot := f.Severity == report.Info && slices.Contains(budgetCodes, f.Code)
-	return f.Code.Group() == report.GroupShrinking && f.Plays() == report.RoleCause && !released && !moot && !slices.Contains(notBlockers, f.Code)
-}
-
 // variant is the cluster after the edits. Many nodes have the same fix, which is simulated once.
 func (r *Removal) variant(edits []change.Edit) (*Removal, error) {
 	key, err := json.Marshal(edits)
@@ -74,11 +46,10 @@ func (r *Removal) verifyRest(about report.Subject, findings []report.Finding) {
 // effect completes the check of a fix that clears its finding.
 type effect func(after *Removal, out *report.Check)
 
-// verify checks the remedies of a finding in order, up to the first that does not fail: that one is shown, and its check returned.
-func (r *Removal) verify(about report.Subject, f *report.Finding, shown bool, complete effect) (first *report.Check) {
-	heldDrain := f.Code == report.DrainStuck && (f.Reason == "PodAnnotated" || f.Reason == "PDBPreventsEviction")
-	if !heldDrain && !slices.Contains(configured, f.Code) && !slices.Contains(budgetCodes, f.Code) && !scaledown.IsNeed(f.Code) {
-		return nil
+// verify checks the remedies of a finding in order, up to the first that does not fail, which is the one that is shown.
+func (r *Removal) verify(about report.Subject, f *report.Finding, shown bool, complete effect) {
+	if !scaledown.Simulated(*f) {
+		return
 	}
 	if f.Subject.Kind == "Node" {
 		about = f.Subject
@@ -87,22 +58,16 @@ func (r *Removal) verify(about report.Subject, f *report.Finding, shown bool, co
 	for i := range f.Remedies {
 		remedy := &f.Remedies[i]
 		switch {
-		case !simulable(*f, *remedy), remedy.Check != nil:
+		case !scaledown.Simulable(*f, *remedy), remedy.Check != nil:
 		case !shown:
 			remedy.Check = &report.Check{Outcome: report.NotChecked, Reason: "NotShown", Detail: "Only the first fix of the answer and of each warning is checked."}
 		default:
 			remedy.Check = r.simulate(about, *f, remedy.Steps.Edits(), complete)
 		}
 		if shown && len(remedy.Steps) > 0 && !check.Failed(*remedy) {
-			first, shown = remedy.Check, false
+			shown = false
 		}
 	}
-	return first
-}
-
-// simulable reports whether a remedy has edits whose effect on the cluster is known.
-func simulable(f report.Finding, r report.Remedy) bool {
-	return len(r.Steps.Edits()) > 0 && (r.Steps.Effect() != change.Deletes || f.Code == report.SeveralPDBs)
 }
 
 // simulate applies the edits and runs the rules again.
@@ -119,7 +84,7 @@ func (r *Removal) simulate(about report.Subject, f report.Finding, edits []chang
 	switch {
 	case about.Kind == "Node":
 		found = after.Node(about.Name)
-	case slices.Contains(budgetCodes, f.Code):
+	case f.Code.Has(report.Budgeted):
 		result, _ := after.Budgets(about.Name)
 		found = result.Findings
 	default:
@@ -145,21 +110,22 @@ func (r *Removal) simulate(about report.Subject, f report.Finding, edits []chang
 // remains says whether the finding is gone, and what else blocks.
 func remains(f report.Finding, found []report.Finding) *report.Check {
 	out := &report.Check{Outcome: report.Clears, Detail: "the change lifts this blocker."}
-	if !blocks(f) || scaledown.IsNeed(f.Code) {
+	if !scaledown.Blocks(f) || f.Code.Has(report.Need) {
 		out.Detail = "the change resolves this."
 	}
 	var remaining []string
+	drifted := scaledown.Drifted(found)
 	for _, left := range found {
-		if persists(f, left) {
+		if scaledown.Persists(f, left) {
 			out.Outcome, out.Reason, out.Detail = report.Fails, "StillBlocked", "the change does not resolve this."
 		}
-		if !blocks(left) || slices.Contains(out.Remaining, left.Code) {
+		if !scaledown.Blocks(left) || drifted && left.Code.Has(report.ConsolidationOnly) || slices.Contains(out.Remaining, left.Code) {
 			continue
 		}
 		out.Remaining = append(out.Remaining, left.Code)
 		switch {
-		case out.Outcome == report.Fails, scaledown.IsNeed(left.Code):
-		case left.Code == f.Code && slices.Contains(budgetCodes, f.Code) && left.Key != "":
+		case out.Outcome == report.Fails, left.Code.Has(report.Need):
+		case left.Code == f.Code && f.Code.Has(report.Budgeted) && left.Key != "":
 			closed := strings.Split(left.Key, ",")
 			opened := slices.DeleteFunc(strings.Split(f.Key, ","), func(reason string) bool { return slices.Contains(closed, reason) })
 			out.Detail = fmt.Sprintf("the change unblocks %s; %s %s blocked.", check.Join(opened), check.Join(closed), check.Verb(len(closed), "stays", "stay"))
@@ -167,7 +133,7 @@ func remains(f report.Finding, found []report.Finding) *report.Check {
 			remaining = append(remaining, check.HeadlineOf(left))
 		}
 	}
-	if out.Outcome != report.Fails && len(remaining) > 0 && blocks(f) {
+	if out.Outcome != report.Fails && len(remaining) > 0 && scaledown.Blocks(f) {
 		out.Detail += " Still blocked: " + remaining[0]
 		if len(remaining) > 1 {
 			out.Detail += ", and " + check.Plural(len(remaining)-1, "more blocker")
@@ -175,18 +141,4 @@ func remains(f report.Finding, found []report.Finding) *report.Check {
 		out.Detail += "."
 	}
 	return out
-}
-
-// persists reports whether a finding after a fix is the one that the fix was for.
-func persists(before, after report.Finding) bool {
-	if before.Code != after.Code || before.Subject != after.Subject {
-		return false
-	}
-	switch before.Code {
-	case report.PodDoNotDisrupt, report.CAPodNotSafeToEvict, report.CAPodWithoutController, report.CASystemPodWithoutPDB, report.CALocalStorage:
-		return true // the fix is for all pods, and the key names only the first
-	case report.PDBBlocks:
-		return before.Key == after.Key
-	}
-	return before.Reason == after.Reason && before.Key == after.Key
 }

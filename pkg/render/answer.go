@@ -310,7 +310,7 @@ func (p *page) fix(f report.Fix) {
 // An answer that says only that checks could not run has no confidence to show.
 func (p *page) proof(a report.Answer) {
 	text := strings.TrimSuffix(ConfidenceText(a.Confidence, a.CauseConfidence)+": "+strings.TrimSpace(a.Proof), ": ")
-	if (a.Code == report.EvidenceMissing || a.Code == "") && a.State == report.EvidenceMissing.State() {
+	if (a.Code.Group() == report.GroupEvidence || a.Code == "") && a.State == report.EvidenceMissing.State() {
 		text = cmp.Or(strings.TrimSpace(a.Proof), "none")
 	}
 	lines := wrap(Escape(text), max(leastText, p.style.Width-2-labelCells))

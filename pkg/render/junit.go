@@ -87,7 +87,7 @@ func testsOf(r report.Report) []testCase {
 		out = append(out, t)
 	}
 	unchecked := slices.IndexFunc(r.Findings, func(f report.Finding) bool {
-		return f.Plays() == report.RoleUnknown && (f.Code == report.EvidenceMissing || f.Code == report.NodeHealthy)
+		return f.Plays() == report.RoleUnknown && f.Code.Has(report.Coverage)
 	})
 	switch a := r.Answer; {
 	case r.Scan != nil && Unmeasured(*r.Scan) != "":

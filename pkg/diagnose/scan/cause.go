@@ -52,7 +52,7 @@ func (j *Judged) causes(at time.Time) []*row {
 		if f.Severity == report.Info || i != lead && (f.Repeats || f.Consequence || covered(findings, i, lead)) {
 			continue
 		}
-		answer := *check.AnswerAt(findings, i, nil)
+		answer := *check.NewAnswer(check.DraftOf(findings, i))
 		if i == lead && j.Report.Answer != nil && j.Report.Answer.Code == f.Code {
 			answer = *j.Report.Answer
 		}
@@ -77,8 +77,11 @@ func (j *Judged) causes(at time.Time) []*row {
 	f.ShortFix = cmp.Or(shortFix(f), "check the container's log")
 	f.Severity = report.Warning // a note about one container, but the problem of a pod that does not serve
 	answer := *j.Report.Answer
-	if f.Code == report.EvidenceMissing && j.Report.Metadata.Node != "" {
-		answer.State, answer.Title = "not ready", report.TitleOf("not ready")
+	if f.Code.Has(report.Coverage) && j.Report.Metadata.Node != "" {
+		d := check.DraftOf(findings, lead)
+		d.Restate("not ready")
+		d.Status, d.Gaps = answer.Status, j.Report.Gaps
+		answer = *check.NewAnswer(d)
 	}
 	return []*row{j.row(f, &answer)}
 }
@@ -94,12 +97,7 @@ func shortFix(f report.Finding) string {
 // ended reports whether a finding is about an event. One about a measured or configured state holds however old the
 // pod's last restart is.
 func ended(f report.Finding) bool {
-	switch f.Code {
-	case report.MemoryNearLimit, report.MemoryReclaimThrash, report.MemoryHighThrottled, report.MemoryFilesDifferFromSpec, report.CgroupDriversDiffer,
-		report.EvictionNext, report.VolumeFull, report.PIDsNearLimit, report.OOMScoreAdjDiffers, report.ResizeInfeasible:
-		return false
-	}
-	return f.Code.Group() != report.GroupCPU && f.Code.Group() != report.GroupPlacement
+	return !f.Code.Has(report.Standing) && f.Code.Group() != report.GroupCPU && f.Code.Group() != report.GroupPlacement
 }
 
 // OfNode says that a report blames the node, or knows nothing of a pod whose node is not ready.
@@ -108,7 +106,7 @@ func OfNode(r report.Report) bool {
 		return false
 	}
 	lead := r.Findings[r.LeadIndex()]
-	return slices.Contains([]report.Code{report.NodeNotReady, report.EvidenceMissing, report.PodNotGone, report.ProbeFailing, report.PodDisrupted}, lead.Code) || lead.Severity == report.Info
+	return lead.Code.Has(report.FollowsNodeLoss) || lead.Severity == report.Info
 }
 
 // covered reports whether the row of the lead or of an earlier finding stands for findings[i] too: the same event of

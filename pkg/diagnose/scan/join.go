@@ -8,23 +8,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// ofNode are causes that lie in the node, or in another pod on it: all whom they hurt there are one row.
-var ofNode = []report.Code{
-	report.CPUStarvedByWeight, report.CPUSharedPoolCrowded, report.NodeCPUBusy, report.NodeCPUSlowed, report.NodeOOM, report.NodeAllocatableOOM, report.SystemdOOMDKill,
-	report.EvictedNodePressure, report.EvictionUnfinished, report.SandboxNotCreated, report.CgroupDriversDiffer, report.DevicesUnhealthy, report.NodeNotReady,
-}
-
-// ofOption are refusals that a setting of the kubelets decides, which the nodes of a pool have in common.
-var ofOption = []report.Code{
-	report.SMTAlignmentRefused, report.TopologyAffinityRefused, report.TooManyNUMANodes, report.ReservedMemoryMismatch, report.AdmissionLoop,
-}
-
-// ofCluster are causes that workloads of any namespace can share, ofNamespace those of one: a missing Secret is its own.
-var (
-	ofCluster   = []report.Code{report.PodUnschedulable, report.ImageNotPulled}
-	ofNamespace = []report.Code{report.ContainerNotCreated, report.VolumeNotMounted}
-)
-
 // cause identifies the cause of a row, within the scopes.
 func (r *row) cause(scopes ...string) string {
 	return strings.Join(append(scopes, string(r.Code), string(r.finding.Reason), r.finding.Key, strconv.FormatBool(r.Over)), "\x00")
@@ -42,7 +25,7 @@ func join(rows []*row) []*row {
 		return r.cause(r.pool), report.Subject{}, true
 	})
 	rows = joinBy(rows, func(r *row) (string, report.Subject, bool) {
-		if !slices.Contains(ofNode, r.Code) || len(r.nodes) != 1 {
+		if !r.Code.Has(report.SharedByNode) || len(r.nodes) != 1 {
 			return "", report.Subject{}, false
 		}
 		node := report.Subject{Kind: "Node"}
@@ -56,14 +39,14 @@ func join(rows []*row) []*row {
 		if r.pool != "" {
 			common = report.Subject{Kind: "NodePool", Name: r.pool}
 		}
-		return r.cause(r.pool), common, slices.Contains(ofOption, r.Code)
+		return r.cause(r.pool), common, r.Code.Has(report.SharedByPool)
 	})
 	return joinBy(rows, func(r *row) (string, report.Subject, bool) {
 		identified := r.finding.Reason != "" && (r.finding.Key != "" || r.Code == report.PodUnschedulable)
-		if slices.Contains(ofNamespace, r.Code) {
+		if r.Code.Has(report.SharedByNamespace) {
 			return r.cause(r.Subject.Namespace), report.Subject{}, identified
 		}
-		return r.cause(), report.Subject{}, identified && slices.Contains(ofCluster, r.Code)
+		return r.cause(), report.Subject{}, identified && r.Code.Has(report.SharedByCluster)
 	})
 }
 

@@ -50,7 +50,7 @@ func (r *row) urgency() int {
 	if r.Over {
 		return len(report.Severities())
 	}
-	if r.Down > 0 && r.Code != report.EvidenceMissing {
+	if r.Down > 0 && !r.Code.Has(report.Coverage) {
 		return report.Critical.Rank()
 	}
 	return r.Severity.Rank()
@@ -61,7 +61,7 @@ func compare(a, b *row) int {
 	return cmp.Or(
 		cmp.Compare(b.Down, a.Down), cmp.Compare(a.Severity.Rank(), b.Severity.Rank()), cmp.Compare(b.Pods, a.Pods), cmp.Compare(b.Nodes, a.Nodes),
 		cmp.Compare(a.finding.Confidence.Rank(), b.finding.Confidence.Rank()), cmp.Compare(a.Code.Position(), b.Code.Position()),
-		compareSubjects(a.Subject, b.Subject), strings.Compare(a.finding.Subject.Name, b.finding.Subject.Name))
+		cmp.Compare(b.finding.Harm, a.finding.Harm), compareSubjects(a.Subject, b.Subject), strings.Compare(a.finding.Subject.Name, b.finding.Subject.Name))
 }
 
 // hurtNodes counts the nodes that rows speak of. A cause of a NodePool's own holds all of its nodes, those with one of their own too.

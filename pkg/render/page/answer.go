@@ -16,7 +16,13 @@ func (d *writer) answer(s section, v render.View) {
 	d.Open(markup.Heading(d.level-1), markup.ID.Is(d.prefix+"-answer"))
 	a := s.Answer
 	if a == nil {
-		a = &report.Answer{State: "not known", Subject: v.Name()}
+		d.Put(markup.Span, report.TitleOf("not known"), markup.Class.Is("state "+severity(s.Report)))
+		d.Text(" ")
+		d.Put(markup.Span, v.Name(), markup.Class.Is("subject"))
+		d.Shut()
+		d.subject(s.Report, v)
+		d.Shut()
+		return
 	}
 	d.Put(markup.Span, a.Heading(), markup.Class.Is("state "+severity(s.Report)))
 	d.Text(" ")

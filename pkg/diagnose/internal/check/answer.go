@@ -9,29 +9,48 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// AnswerOf is the shortest answer that ranked findings give: that of the first, with what would close
-// most of the gaps. It is nil without a finding.
-func AnswerOf(findings []report.Finding, gaps []report.Gap) *report.Answer {
-	if len(findings) == 0 {
-		return nil
-	}
-	return AnswerAt(findings, 0, gaps)
+// Draft is the finding that leads, as the answer will show it. It is a copy that a question may reword.
+type Draft struct {
+	report.Finding
+	// About names the subject, and Status is what kubectl shows of it.
+	About, Status string
+	// Proof names what the confidence rests on.
+	Proof string
+	// Gaps are those that bear on this answer.
+	Gaps []report.Gap
+	// More counts the other findings that are critical or warnings.
+	More int
 }
 
-// AnswerAt is the answer made from findings[lead].
-func AnswerAt(findings []report.Finding, lead int, gaps []report.Gap) *report.Answer {
+// DraftOf drafts the answer that findings[lead] gives.
+func DraftOf(findings []report.Finding, lead int) Draft {
 	f := findings[lead]
-	out := &report.Answer{
-		State: f.Happened(), Title: f.Heading(), Subject: subjectText(f.Subject), Headline: strings.TrimPrefix(HeadlineOf(f), f.Subject.Container+" "),
-		Code: f.Code, Reason: f.Reason, Role: f.Plays(), Confidence: f.Confidence, CauseConfidence: f.CauseConfidence,
-		Proof: Proof(f.Because), Figures: f.Figures, Fix: FixOf(f.Remedies), Unread: gap.HelpFor(f.Code, gaps),
-	}
+	d := Draft{Finding: f, About: SubjectText(f.Subject), Proof: Proof(f.Because)}
+	d.State, d.Role, d.Past = f.Happened(), f.Plays(), false
+	d.Headline, d.Figures = strings.TrimPrefix(HeadlineOf(f), f.Subject.Container+" "), slices.Clip(f.Figures)
 	for i, other := range findings {
 		if i != lead && other.Severity != report.Info {
-			out.More++
+			d.More++
 		}
 	}
-	return out
+	return d
+}
+
+// Restate sets another state, with the title that belongs to it.
+func (d *Draft) Restate(state string) { d.State, d.Title = state, "" }
+
+// ShowFirst puts a figure first and keeps as many others as fit.
+func (d *Draft) ShowFirst(figure report.Figure) {
+	d.Figures = append([]report.Figure{figure}, report.Figures(d.Figures).Top(report.MaxFigures-1)...)
+}
+
+// NewAnswer builds every answer.
+func NewAnswer(d Draft) *report.Answer {
+	return &report.Answer{
+		State: d.State, Title: d.Heading(), Status: d.Status, Subject: d.About, Headline: d.Headline,
+		Code: d.Code, Reason: d.Reason, Role: d.Role, Confidence: d.Confidence, CauseConfidence: d.CauseConfidence,
+		Proof: d.Proof, Figures: d.Figures, Fix: FixOf(d.Remedies), Unread: gap.HelpFor(d.Code, d.Gaps), More: d.More,
+	}
 }
 
 // HeadlineOf is a finding's own, else what its code means.
@@ -43,7 +62,8 @@ func HeadlineOf(f report.Finding) string {
 	return entry.Title
 }
 
-func subjectText(s report.Subject) string {
+// SubjectText names a subject as a headline does.
+func SubjectText(s report.Subject) string {
 	name := s.Name
 	if s.Namespace != "" {
 		name = s.Namespace + "/" + name
@@ -60,33 +80,6 @@ func subjectText(s report.Subject) string {
 	}
 	return name
 }
-
-// FixOf is the first remedy that has steps or settings and did not fail its check, or else the first. If those steps have a
-// cost or only query other nodes, the advice that the rule put before them is said first.
-func FixOf(remedies []report.Remedy) *report.Fix {
-	if len(remedies) == 0 {
-		return nil
-	}
-	usable := slices.DeleteFunc(slices.Clone(remedies), Failed)
-	if len(usable) == 0 {
-		usable = remedies
-	}
-	i := max(0, slices.IndexFunc(usable, func(r report.Remedy) bool { return len(r.Steps)+len(r.Settings) > 0 }))
-	r, first := Spelled(usable[i]), usable[0]
-	fix := &report.Fix{Summary: r.Summary, Command: r.Command, Edits: r.Edits, Settings: r.Settings, Check: r.Check}
-	fix.Cautions = r.Cautions.Essential()
-	fix.Caution = fix.Cautions.String()
-	advice := first.Cautions.Essential()
-	onlyQueries := r.Steps.Runs("kubectl", "noderes", "whatif")
-	riskier := (r.Command != "" || len(r.Settings) > 0) && len(fix.Cautions) > 0 && len(advice) == 0
-	if i > 0 && (onlyQueries || riskier) {
-		fix.Summary = strings.TrimSpace(first.Summary+" "+advice.String()) + " Or: " + fix.Summary
-	}
-	return fix
-}
-
-// Failed reports whether a remedy was checked and does not work.
-func Failed(r report.Remedy) bool { return r.Check != nil && r.Check.Outcome == report.Fails }
 
 // Proof names the first few sources of evidence, each once.
 func Proof(because []report.Evidence) string {

@@ -8,7 +8,7 @@ import (
 )
 
 // Order ranks findings as every report does: by severity, role, confidence, catalogue and measured harm.
-// Names only keep the order stable among findings that are equal in all of these.
+// Among findings that are equal in all of these, containers keep the order of the pod spec, and objects that of an API list.
 // Within a severity, a cause then moves ahead of what it explains.
 func Order(findings []report.Finding) {
 	Spell(findings)
@@ -22,7 +22,6 @@ func Order(findings []report.Finding) {
 			cmp.Compare(a.Subject.Kind, b.Subject.Kind),
 			cmp.Compare(a.Subject.Namespace, b.Subject.Namespace),
 			cmp.Compare(a.Subject.Name, b.Subject.Name),
-			cmp.Compare(a.Subject.Container, b.Subject.Container),
 		)
 	})
 	for i, cause := range findings {
@@ -38,13 +37,12 @@ func Order(findings []report.Finding) {
 
 // relevance puts a problem that is over behind current ones, and last what answers nothing.
 func relevance(f report.Finding) int {
-	switch f.Code {
-	case report.CgroupV1Unsupported, report.PriceUnknown, report.PodEventNotRecorded, report.BudgetsOpen:
-		return 2
-	case report.EvidenceMissing:
+	switch aside := f.Code.Has(report.Aside); {
+	case aside && f.Code.Group() == report.GroupEvidence:
 		return 3
-	}
-	if f.Past {
+	case aside:
+		return 2
+	case f.Past:
 		return 1
 	}
 	return 0
@@ -57,24 +55,6 @@ func Explains(cause, effect report.Finding) bool {
 	otherObject := a.Kind == b.Kind && (a.Namespace != b.Namespace || a.Name != b.Name)
 	otherContainer := a.Container != "" && b.Container != "" && a.Container != b.Container && effect.Code.Group() != report.GroupAdmission
 	return slices.Contains(cause.Explains, effect.Code) && !otherObject && !otherContainer
-}
-
-// Lead is the index of the ranked finding that answers a question: the first of the lowest tier, or its root cause.
-func Lead(findings []report.Finding, tier func(report.Finding) int) int {
-	lead := 0
-	for i, f := range findings {
-		if tier(f) < tier(findings[lead]) {
-			lead = i
-		}
-	}
-	for range findings { // bounded, in case two findings explain each other
-		root := slices.IndexFunc(findings, func(f report.Finding) bool { return Explains(f, findings[lead]) })
-		if root < 0 {
-			break
-		}
-		lead = root
-	}
-	return lead
 }
 
 // Mark sets Lead, Repeats, Alike and Consequence, so that every format shows each cause once.

@@ -17,7 +17,7 @@ func TestRootCauseLeads(t *testing.T) {
 	for container, want := range map[string]report.Code{"app": report.MemoryReclaimThrash, "proxy": report.CPUQuotaThrottled} {
 		findings := []report.Finding{finding(report.CPUQuotaThrottled, report.Proven, "app"), finding(report.MemoryReclaimThrash, report.Likely, container, report.CPUQuotaThrottled)}
 		Order(findings)
-		Mark(findings, Lead(findings, func(report.Finding) int { return 0 }))
+		Mark(findings, Lead(findings, []Tier{0, 0}))
 		if first := findings[0]; first.Code != want || !first.Lead || findings[1].Consequence != (container == "app") {
 			t.Errorf("reclaim in %s: %+v", container, findings)
 		}
@@ -27,7 +27,7 @@ func TestRootCauseLeads(t *testing.T) {
 func TestLeadFollowsALessSevereCause(t *testing.T) {
 	findings := []report.Finding{finding(report.ExpiryIgnoresBudget, report.Proven, "", report.BudgetZeroNow), finding(report.BudgetZeroNow, report.Proven, "")}
 	Order(findings)
-	if lead := Lead(findings, func(f report.Finding) int { return f.Severity.Rank() }); findings[0].Code != report.BudgetZeroNow || lead != 1 {
+	if lead := Lead(findings, []Tier{0, 1}); findings[0].Code != report.BudgetZeroNow || lead != 1 {
 		t.Errorf("lead %d of %+v", lead, findings)
 	}
 }
@@ -38,5 +38,13 @@ func TestMarkJoinsContainersOfOneCause(t *testing.T) {
 	Mark(findings, 0)
 	if !slices.Equal(findings[0].Alike, []string{"b"}) || !findings[1].Repeats || findings[2].Repeats {
 		t.Errorf("%+v", findings)
+	}
+}
+
+func TestHarmOrdersEqualFindings(t *testing.T) {
+	findings := []report.Finding{finding(report.CPUQuotaThrottled, report.Proven, "a-sidecar"), finding(report.CPUQuotaThrottled, report.Proven, "worker")}
+	findings[0].Harm, findings[1].Harm = 0.1, 3
+	if Order(findings); findings[0].Subject.Container != "worker" {
+		t.Errorf("%s leads, although it waits less", findings[0].Subject.Container)
 	}
 }

@@ -8,3 +8,9 @@ const (
 	ReasonSustainedThrottling  report.Reason = "SustainedThrottling"
 	ReasonOccasionalThrottling report.Reason = "OccasionalThrottling"
 )
+
+// ReasonNotChecked marks a subject in which nothing was found because checks could not run.
+const ReasonNotChecked report.Reason = "NotChecked"
+
+// TitlePartlyChecked leads where some checks passed and others could not run.
+const TitlePartlyChecked = "Partly checked"

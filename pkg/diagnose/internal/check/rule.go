@@ -10,6 +10,21 @@ type Rule[S any] struct {
 	Find  func(S) []report.Finding
 }
 
+// Combiner is a rule that reads the findings of other rules. It returns them changed, or with findings of its own Codes.
+type Combiner[S any] struct {
+	Codes   []report.Code
+	Combine func(S, []report.Finding) []report.Finding
+}
+
+// Combiners binds such rules to their subject, for [Question.Combine].
+func Combiners[S any](subject S, rules []Combiner[S]) []func([]report.Finding) []report.Finding {
+	out := make([]func([]report.Finding) []report.Finding, len(rules))
+	for i, r := range rules {
+		out[i] = func(findings []report.Finding) []report.Finding { return r.Combine(subject, findings) }
+	}
+	return out
+}
+
 // Apply runs the rules in order.
 func Apply[S any](rules []Rule[S], subject S) []report.Finding {
 	var out []report.Finding

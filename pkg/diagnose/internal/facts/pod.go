@@ -20,6 +20,8 @@ import (
 type Pod struct {
 	// WithoutEvents keeps its events out, for a question that does not read them from a cluster.
 	WithoutEvents bool
+	// Only is the container that the question is about, or "" for all.
+	Only string
 
 	*Node
 	Object *corev1.Pod

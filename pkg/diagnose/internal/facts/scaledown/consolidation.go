@@ -2,7 +2,6 @@ package scaledown
 
 import (
 	"math"
-	"slices"
 	"strconv"
 
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
@@ -85,10 +84,7 @@ func Monthly(hourly float64) string {
 }
 
 // IsNeed reports whether a code says that a node's pods have nowhere better to run, as opposed to a blocker that could be lifted.
-func IsNeed(code report.Code) bool {
-	return slices.Contains([]report.Code{report.NoCheaperReplacement, report.SpotToSpotBarred, report.NeedsSeveralReplacements, report.BalancedScoreBelow,
-		report.PodsFitNowhere, report.TopologySpreadFloor, report.AntiAffinityFloor, report.VolumeZone}, code)
-}
+func IsNeed(code report.Code) bool { return code.Has(report.Need) }
 
 // Cause is one reason for which nodes stay, with its owner.
 type Cause struct {

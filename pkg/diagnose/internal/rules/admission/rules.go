@@ -6,6 +6,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
 // PodRules are those that speak of a pod.
@@ -34,6 +35,8 @@ type Simulator struct {
 	Start, Cores []check.Rule[*facts.Node]
 	// Placement judge the CPUs and memory of a pod.
 	Placement []check.Rule[*facts.Pod]
+	// Verify checks the fixes of findings. It may be nil.
+	Verify func(*snapshot.Snapshot, []report.Finding)
 }
 
 // startFindings are those of a kubelet that does not start.

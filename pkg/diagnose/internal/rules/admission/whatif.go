@@ -86,13 +86,12 @@ func (sim Simulator) WhatIf(s *snapshot.Snapshot, t Template, nodes []string, o 
 	for _, a := range byProspect(answers) {
 		r.Findings = append(r.Findings, a.findings...)
 	}
-	check.Order(r.Findings)
 	r.Gaps = gaps.List()
 	was := t.was
 	if len(o.Set) > 0 {
 		was = nil // the nodes do not have these settings
 	}
-	r.Answer = whatIfAnswer(r, answers, was)
+	r.Findings, r.Answer = sim.question(s, r, answers, was).Answer()
 	return r, nil
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
 // nodeAnswer is what one node's kubelet would say, with the findings about it.
@@ -46,13 +47,37 @@ func (a nodeAnswer) drawbacks() []string {
 	return out
 }
 
-// whatIfAnswer says first whether the pod would get in, and where: a refusal that was only
-// supposed is none that happened. A pod that was refused elsewhere can be made where it gets in.
-func whatIfAnswer(r report.Report, nodes []nodeAnswer, was *corev1.Pod) *report.Answer {
-	out := check.AnswerOf(r.Findings, r.Gaps)
-	if out == nil || len(nodes) == 0 {
-		return out
+// question asks whether the pod would be admitted, and where. A pod that was rejected elsewhere can be recreated where it is admitted.
+func (sim Simulator) question(s *snapshot.Snapshot, r report.Report, nodes []nodeAnswer, was *corev1.Pod) check.Question {
+	q := check.Question{
+		Run: func() []report.Finding { return r.Findings },
+		Tiers: func(ranking check.Ranking) []check.Tier {
+			return ranking.Each(func(f report.Finding) check.Tier {
+				if f.Code == report.WouldBeAdmittedNow {
+					return 0 // one node that admits the pod is enough
+				}
+				return 1
+			})
+		},
+		Gaps:     func() []report.Gap { return r.Gaps },
+		Describe: func(findings []report.Finding, _ int, d *check.Draft) { describeWhatIf(findings, nodes, was, d) },
 	}
+	if was != nil && canBeMadeOn(was) {
+		q.Combine = append(q.Combine, func(findings []report.Finding) []report.Finding {
+			if i := check.Index(findings, report.WouldBeAdmittedNow); i >= 0 {
+				findings[i].Remedies = slices.Insert(findings[i].Remedies, 0, makeOn(was, bestNode(nodes)))
+			}
+			return findings
+		})
+	}
+	if sim.Verify != nil {
+		q.Verify = func(findings []report.Finding) { sim.Verify(s, findings) }
+	}
+	return q
+}
+
+// describeWhatIf words the answer for all nodes. A simulated rejection must not read like one that happened.
+func describeWhatIf(findings []report.Finding, nodes []nodeAnswer, was *corev1.Pod, out *check.Draft) {
 	out.More = 0
 	admitting, unknown := 0, 0
 	for _, a := range nodes {
@@ -66,26 +91,15 @@ func whatIfAnswer(r report.Report, nodes []nodeAnswer, was *corev1.Pod) *report.
 	if admitting > 0 {
 		code = report.WouldBeAdmittedNow
 	}
-	i := slices.IndexFunc(r.Findings, func(f report.Finding) bool { return f.Code == code })
-	if i < 0 {
-		return out // no node's answer is known
+	i := check.Index(findings, code)
+	if i < 0 || admitting == 0 && out.Subject.Kind == "Node" {
+		return // no node's answer is known, or the kubelet would not start
 	}
-	if admitting > 0 {
-		of := check.AnswerOf(r.Findings[i:], r.Gaps)
-		of.More, of.Fix = 0, nil
-		if was != nil && canBeMadeOn(was) {
-			// The driver checks the fixes of findings, and takes the answer's from them.
-			r.Findings[i].Remedies = slices.Insert(r.Findings[i].Remedies, 0, makeOn(was, bestNode(nodes)))
-			of.Fix = check.FixOf(r.Findings[i].Remedies)
-		}
-		out = of
-	}
-	if admitting == 0 && r.Findings[0].Subject.Kind == "Node" {
-		return out // the kubelet would not start: that says it
-	}
-	out.State = code.State()
+	out.Restate(code.State())
 	if admitting == 0 {
-		out.Fix = nearestFix(byProspect(nodes), out.Fix)
+		out.Remedies = nearestFix(byProspect(nodes), out.Remedies)
+	} else if was == nil || !canBeMadeOn(was) {
+		out.Remedies = nil
 	}
 	if len(nodes) == 1 {
 		if a := nodes[0]; a.admits() {
@@ -103,9 +117,9 @@ func whatIfAnswer(r report.Report, nodes []nodeAnswer, was *corev1.Pod) *report.
 				out.Figures = append(out.Figures, report.Figure{Name: "note", Text: text})
 			}
 		}
-		return out
+		return
 	}
-	out.Subject = check.AnswerOf(r.Findings[i:], nil).Subject // the pod, without a container
+	out.About = check.SubjectText(findings[i].Subject) // the pod, without a container
 	out.Headline = fmt.Sprintf("by %d of %d nodes", admitting, len(nodes))
 	if admitting == 0 && unknown > 0 {
 		out.Headline = fmt.Sprintf("by %d of %d nodes", len(nodes)-unknown, len(nodes))
@@ -118,7 +132,6 @@ func whatIfAnswer(r report.Report, nodes []nodeAnswer, was *corev1.Pod) *report.
 		out.Headline += fmt.Sprintf("; not known for %d", unknown)
 	}
 	out.Figures = nodeFigures(nodes)
-	return out
 }
 
 // bestNode is the first that admits the pod, and of these one without drawbacks if there is any.
@@ -138,7 +151,7 @@ func bestNode(nodes []nodeAnswer) string {
 
 // nearestFix is the first change with which a node would take the pod, else the fix for the most promising node.
 // A node that the scheduler would not choose counts only if there is no other.
-func nearestFix(nodes []nodeAnswer, otherwise *report.Fix) *report.Fix {
+func nearestFix(nodes []nodeAnswer, otherwise []report.Remedy) []report.Remedy {
 	best := nodes[0]
 	for _, a := range nodes {
 		if len(a.changes) == 0 || a.prospect.excluded && !best.prospect.excluded {
@@ -150,14 +163,17 @@ func nearestFix(nodes []nodeAnswer, otherwise *report.Fix) *report.Fix {
 		} else if len(c.setting) > 0 {
 			verb = "Try"
 		}
-		return &report.Fix{Summary: fmt.Sprintf("%s %s. Node %s then admits the pod (simulated).", verb, a.changes[0].Change, a.fact.Node)}
+		return []report.Remedy{{Summary: fmt.Sprintf("%s %s. Node %s then admits the pod (simulated).", verb, a.changes[0].Change, a.fact.Node)}}
 	}
 	if len(nodes) == 1 {
 		return otherwise
 	}
 	findings := slices.Clone(best.findings)
 	check.Order(findings)
-	return check.FixOf(findings[0].Remedies)
+	if fix := check.FixOf(findings[0].Remedies); fix != nil && len(fix.Edits) > 0 {
+		return otherwise // only those were verified
+	}
+	return findings[0].Remedies
 }
 
 // placeFigures are the CPUs and memory that the first containers would get.

@@ -1,4 +1,4 @@
-package diagnose
+package coverage
 
 import (
 	"fmt"
@@ -8,6 +8,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/version"
 
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -15,11 +17,11 @@ import (
 // (or hybrid): of its figures only those of CPU time, CPU sets and the use of memory are read, and only where a
 // person kept them, for no node pod does. What the API says still holds.
 // Kubelets refuse to start there by default since 1.35 (failCgroupV1).
-func podCgroupV1(c *podCase) []report.Finding { return c.host.cgroupV1(c.Subject("")) }
+func podCgroupV1(c *facts.Pod) []report.Finding { return cgroupV1(c.Node, c.Subject("")) }
 
-func nodeCgroupV1(n *nodeCase) []report.Finding { return n.cgroupV1(n.Subject()) }
+func nodeCgroupV1(n *facts.Node) []report.Finding { return cgroupV1(n, n.Subject()) }
 
-func (n *nodeCase) cgroupV1(subject report.Subject) []report.Finding {
+func cgroupV1(n *facts.Node, subject report.Subject) []report.Finding {
 	if n.TreeErr != nil || n.Mode != cgroup.V1 && n.Mode != cgroup.Hybrid {
 		return nil
 	}
@@ -46,10 +48,10 @@ func (n *nodeCase) cgroupV1(subject report.Subject) []report.Finding {
 
 // weighCgroupV1 makes little of the cgroup version where the files that were kept of it gave an answer. Else it leaves it open
 // whether a container runs on the CPUs that the checkpoint gives it.
-func weighCgroupV1(findings []report.Finding) {
-	i := slices.IndexFunc(findings, func(f report.Finding) bool { return f.Code == report.CgroupV1Unsupported })
+func weighCgroupV1(_ *facts.Pod, findings []report.Finding) []report.Finding {
+	i := check.Index(findings, report.CgroupV1Unsupported)
 	if i < 0 {
-		return
+		return findings
 	}
 	if slices.ContainsFunc(findings, quotesV1) {
 		findings[i].Severity, findings[i].Headline = report.Info, ""
@@ -61,6 +63,7 @@ func weighCgroupV1(findings []report.Finding) {
 			f.Summary += " This is according to the checkpoint; the container's cgroup was not read."
 		}
 	}
+	return findings
 }
 
 // quotesV1 says whether a finding rests on a file of a controller of cgroup v1.

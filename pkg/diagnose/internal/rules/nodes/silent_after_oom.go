@@ -1,18 +1,22 @@
-package diagnose
+package nodes
 
 import (
 	"slices"
 	"time"
 
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// silentAfterOOM joins two findings about a node: a kubelet that does not answer for no known reason, and memory that ran out there.
-func silentAfterOOM(findings []report.Finding) {
+// SilentAfterOOM joins two findings about a node: a kubelet that does not respond for no known reason, and memory that ran out there.
+var SilentAfterOOM = check.Combiner[*facts.Node]{Combine: silentAfterOOM}
+
+func silentAfterOOM(_ *facts.Node, findings []report.Finding) []report.Finding {
 	oom := slices.IndexFunc(findings, func(f report.Finding) bool { return f.Code == report.NodeOOM && !f.Past })
 	silent := slices.IndexFunc(findings, func(f report.Finding) bool { return f.Code == report.NodeNotReady && len(f.Figures) == 0 })
 	if oom < 0 || silent < 0 {
-		return
+		return findings
 	}
 	latest := func(f report.Finding) (at time.Time) {
 		for _, e := range f.Because {
@@ -23,8 +27,9 @@ func silentAfterOOM(findings []report.Finding) {
 		return at
 	}
 	if killed := latest(findings[oom]); !killed.IsZero() && killed.Sub(latest(findings[silent])).Abs() > time.Hour {
-		return
+		return findings
 	}
 	f, told := &findings[silent], findings[oom].Figures
-	f.Figures = append([]report.Figure{report.FigureCause.Row("possibly the node running out of memory, which can stall the kubelet")}, report.Figures(told).Top(mostFigures-1)...)
+	f.Figures = append([]report.Figure{report.FigureCause.Row("possibly the node running out of memory, which can stall the kubelet")}, report.Figures(told).Top(report.MaxFigures-1)...)
+	return findings
 }

@@ -1,4 +1,4 @@
-package diagnose
+package termination
 
 import (
 	"fmt"
@@ -11,13 +11,20 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// slowedStart joins a failed probe with the CPU findings of the same container. A container that was still busy starting gets more
+// SlowedStart joins a failed probe with the CPU findings of the same container. A container that was still busy starting gets more
 // time. One that had started gets more CPU, if it is short of CPU most of the time; slight throttling does not make a probe fail.
-func slowedStart(c *facts.Pod, findings []report.Finding) {
+var SlowedStart = check.Combiner[*facts.Pod]{Combine: slowedStart}
+
+// KilledByProbe reports whether a finding is about a container that the kubelet restarted for a failed probe.
+func KilledByProbe(f report.Finding) bool {
+	return f.Code == report.RestartedByProbe || f.Code == report.Exit137NotOOM && f.Reason == "ProbeFailed"
+}
+
+func slowedStart(c *facts.Pod, findings []report.Finding) []report.Finding {
 	for i := range findings {
 		f := &findings[i]
 		at := slices.IndexFunc(c.Containers(), func(k facts.Container) bool { return k.Name == f.Subject.Container })
-		if at < 0 || !killedByProbe(*f) && f.Code != report.ProbeFailing {
+		if at < 0 || !KilledByProbe(*f) && f.Code != report.ProbeFailing {
 			continue
 		}
 		if slices.ContainsFunc(findings, func(t report.Finding) bool {
@@ -29,10 +36,11 @@ func slowedStart(c *facts.Pod, findings []report.Finding) {
 		if !stillStarting(c, c.Containers()[at], f, short) && short != nil {
 			slowedByCPU(c, c.Containers()[at], f, short)
 		}
-		if has(findings, report.NodeCPUBusy) && len(f.Remedies) > 0 {
+		if check.Has(findings, report.NodeCPUBusy) && len(f.Remedies) > 0 {
 			f.Remedies[0].Summary += " The node is busy, so a higher requests.cpu may also help."
 		}
 	}
+	return findings
 }
 
 // shortOfCPU is the finding that a container waits for CPU time most of the time, nil if there is none.

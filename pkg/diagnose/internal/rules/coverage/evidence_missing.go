@@ -1,4 +1,4 @@
-package diagnose
+package coverage
 
 import (
 	"fmt"
@@ -11,41 +11,23 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/cpu"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/memory"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// reasonNotChecked marks a subject in which nothing was found because checks could not run.
-const reasonNotChecked report.Reason = "NotChecked"
-
-// titlePartlyChecked leads where some checks passed and others could not run.
-const titlePartlyChecked = "Partly checked"
-
-// checksRun reports which of a pod's two health checks ran and found no current problem.
-func checksRun(findings []report.Finding) (cpu, memory bool) {
-	return has(findings, report.CPUNotThrottled, report.CPUThrottleHistoryOnly), has(findings, report.MemoryHealthy, report.MemoryHighHistoryOnly)
+// evidenceMissing adds the finding for a pod that the data show neither as healthy nor as failing: no rule found a problem,
+// and neither CPU time nor memory was checked.
+func evidenceMissing(c *facts.Pod, findings []report.Finding) []report.Finding {
+	answers := func(f report.Finding) bool {
+		problem := f.Severity != report.Info || f.Code.Role() == report.RoleCause
+		return f.Code == report.EvidenceMissing || f.Code.Has(report.AllClear) || problem && f.Code.Group() != report.GroupPlacement && !f.Code.Has(report.Minor)
+	}
+	if slices.ContainsFunc(findings, answers) {
+		return findings
+	}
+	return append(findings, notChecked(c))
 }
 
-// evidenceMissing is the finding for a pod that is neither healthy nor ill by the data: no rule found a problem, and
-// neither CPU time nor memory was checked. A pod that waits to start is quoted instead.
-func evidenceMissing(c *podCase, findings []report.Finding, container string) []report.Finding {
-	severe := func(f report.Finding) bool { return f.Severity != report.Info || f.Code == report.CrashLoopBackOff }
-	if w, ok := c.waits(container); ok && !slices.ContainsFunc(findings, severe) {
-		f := w.Finding(c.Pod, report.EvidenceMissing)
-		f.Role, f.State = report.RoleCause, notStarted
-		if c.Object.Spec.NodeName == "" {
-			f.State = notScheduled
-		}
-		return []report.Finding{f}
-	}
-	answers := func(f report.Finding) bool {
-		role := f.Code.Role()
-		return f.Code.Group() != report.GroupPlacement && f.Code != report.UnitMistake && (f.Severity != report.Info || role == report.RoleCause)
-	}
-	if cpuChecked, memoryChecked := checksRun(findings); cpuChecked || memoryChecked || slices.ContainsFunc(findings, answers) {
-		return nil
-	}
+func notChecked(c *facts.Pod) report.Finding {
 	what := "its cgroups on node " + c.Object.Spec.NodeName + " were not read"
 	switch {
 	case c.Object.Spec.NodeName == "":
@@ -53,33 +35,30 @@ func evidenceMissing(c *podCase, findings []report.Finding, container string) []
 			"The pod is not assigned to a node, so there is no node data for it yet.",
 			c.PodField("spec.nodeName", "", "not scheduled"), c.PodField("status.phase", string(c.Object.Status.Phase), ""))
 		f.Reason, f.Headline, f.ShortFix = "NotScheduled", "the pod is not assigned to a node yet", "check scheduler events"
-		return []report.Finding{f}
+		return f
 	case c.Ended():
-		return []report.Finding{c.endedWithoutCause()}
+		return endedWithoutCause(c)
 	case c.GroupsErr == nil:
 		what = "the cgroup files that were read are not sufficient"
 	}
 	f := report.NewFinding(report.EvidenceMissing, report.Proven, c.Subject(""),
-		fmt.Sprintf("There is not enough data to diagnose this pod: %s%s. The gaps list what is missing.", what, c.endsText("; ")),
-		append([]report.Evidence{c.PodField("status.phase", string(c.Object.Status.Phase), "")}, c.endsEvidence()...)...)
-	f.Reason, f.Headline = reasonNotChecked, "CPU throttling and memory usage were not checked"
-	if text := c.limitsText(); text != "" {
+		fmt.Sprintf("There is not enough data to diagnose this pod: %s%s. The gaps list what is missing.", what, endsText(c, "; ")),
+		append([]report.Evidence{c.PodField("status.phase", string(c.Object.Status.Phase), "")}, endsEvidence(c)...)...)
+	f.Reason, f.Headline = check.ReasonNotChecked, "CPU throttling and memory usage were not checked"
+	if text := limitsText(c); text != "" {
 		f.Figures = []report.Figure{{Name: "limits", Text: text}}
-		if !has(findings, report.ExclusiveCPUs) {
-			f.Figures = append(f.Figures, cpu.SpentByAll(c.Pod)...)
-		}
 	}
-	c.tellRestart(&f)
-	if reason := c.Object.Status.Reason; reason != "" && c.ready() {
+	noteNodeRestart(c, &f)
+	if reason := c.Object.Status.Reason; reason != "" && c.PodReady() {
 		f.Reason, f.State, f.Headline = "StaleStatusReason", "runs", check.Headline("the pod is Ready; status.reason "+reason+" is stale")
 		f.Because = append(f.Because, c.PodField("status.reason", reason, "the kubelet has not cleared it"))
 	}
-	return []report.Finding{f}
+	return f
 }
 
-// tellRestart says of a pod of which little is known that it began anew with its node, within the last day.
-func (c *podCase) tellRestart(f *report.Finding) {
-	for _, k := range c.badEnds() {
+// noteNodeRestart reports that a container restarted with its node within the last day.
+func noteNodeRestart(c *facts.Pod, f *report.Finding) {
+	for _, k := range c.FailedContainers() {
 		end := k.End()
 		if !facts.LostWithNode(end) || !k.Running() || c.At.Sub(end.FinishedAt.Time) > 24*time.Hour {
 			continue
@@ -98,7 +77,7 @@ func (c *podCase) tellRestart(f *report.Finding) {
 }
 
 // limitsText are the limits of CPU and memory of the pod's containers.
-func (c *podCase) limitsText() string {
+func limitsText(c *facts.Pod) string {
 	const most = 3
 	var parts []string
 	all := c.Containers()
@@ -125,20 +104,20 @@ func (c *podCase) limitsText() string {
 	return strings.Join(parts, "; ")
 }
 
-// endedWithoutCause speaks of a pod that is over, by whatever its status tells.
-func (c *podCase) endedWithoutCause() report.Finding {
-	summary := fmt.Sprintf("The pod has terminated (phase %s) and its cgroups are gone; the available data do not show why%s.", c.Object.Status.Phase, c.endsText(": "))
+// endedWithoutCause describes a terminated pod by its status.
+func endedWithoutCause(c *facts.Pod) report.Finding {
+	summary := fmt.Sprintf("The pod has terminated (phase %s) and its cgroups are gone; the available data do not show why%s.", c.Object.Status.Phase, endsText(c, ": "))
 	if c.Object.Status.Phase == corev1.PodSucceeded {
 		summary = "The pod completed (phase Succeeded) and its cgroups are gone."
 	}
 	f := report.NewFinding(report.EvidenceMissing, report.Proven, c.Subject(""), summary,
-		append([]report.Evidence{c.PodField("status.phase", string(c.Object.Status.Phase), c.Object.Status.Reason)}, c.endsEvidence()...)...)
+		append([]report.Evidence{c.PodField("status.phase", string(c.Object.Status.Phase), c.Object.Status.Reason)}, endsEvidence(c)...)...)
 	f.Reason, f.Headline = "TerminatedWithoutCause", "the pod terminated, and the available data do not show why"
 	if says := strings.Trim(c.Object.Status.Reason+": "+c.Object.Status.Message, ": "); says != "" {
 		f.Headline = check.Cut(says, check.LongestHeadline)
 		f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(says))}
 	}
-	if bad := c.badEnds(); len(bad) > 0 {
+	if bad := c.FailedContainers(); len(bad) > 0 {
 		signal := ""
 		if known, ok := facts.SignalOf(bad[0].End().ExitCode); ok {
 			signal = " (" + known.Name + ")"
@@ -157,21 +136,9 @@ func (c *podCase) endedWithoutCause() report.Finding {
 	return f
 }
 
-// badEnds are the containers that ended otherwise than with 0, the first few.
-func (c *podCase) badEnds() []facts.Container {
-	const most = 4
-	var out []facts.Container
-	for _, k := range c.Containers() {
-		if end := k.End(); end != nil && end.ExitCode != 0 && len(out) < most {
-			out = append(out, k)
-		}
-	}
-	return out
-}
-
-func (c *podCase) endsText(before string) string {
+func endsText(c *facts.Pod, before string) string {
 	var parts []string
-	for _, k := range c.badEnds() {
+	for _, k := range c.FailedContainers() {
 		parts = append(parts, fmt.Sprintf("container %s exited with code %d%s", k.Name, k.End().ExitCode, exitMeans(k.End())))
 	}
 	if len(parts) == 0 {
@@ -180,9 +147,9 @@ func (c *podCase) endsText(before string) string {
 	return before + strings.Join(parts, ", ")
 }
 
-func (c *podCase) endsEvidence() []report.Evidence {
+func endsEvidence(c *facts.Pod) []report.Evidence {
 	var out []report.Evidence
-	for _, k := range c.badEnds() {
+	for _, k := range c.FailedContainers() {
 		out = append(out, c.EndEvidence(k, "the last exit"))
 	}
 	return out
@@ -202,17 +169,4 @@ func exitMeans(end *corev1.ContainerStateTerminated) string {
 		text += ": " + s.Means
 	}
 	return " (" + text + ")"
-}
-
-// showUntiedKill shows a kill in the node's log that belongs to no known pod, beside an exit that nothing explains.
-func (c *podCase) showUntiedKill(f *report.Finding) {
-	if len(c.badEnds()) == 0 {
-		return
-	}
-	if f.Code != report.CrashLoopBackOff && f.Code != report.EvidenceMissing && f.Code != report.ProgramEnded {
-		return
-	}
-	if figure, e, ok := memory.UntiedKill(c.Pod); ok {
-		f.Figures, f.Because = slices.Insert(f.Figures, 0, figure), append(f.Because, e)
-	}
 }

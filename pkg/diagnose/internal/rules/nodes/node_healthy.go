@@ -1,4 +1,4 @@
-package diagnose
+package nodes
 
 import (
 	"fmt"
@@ -11,27 +11,32 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/nodepressure"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/nodes"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// nodeHealthy says what was checked where nothing of it was wrong.
-func nodeHealthy(n *nodeCase, findings []report.Finding) []report.Finding {
-	for _, f := range findings {
-		if f.Severity != report.Info {
-			return nil
-		}
+// Healthy adds what was checked of a node in which no rule found a fault.
+var Healthy = check.Combiner[*facts.Node]{
+	Codes: []report.Code{report.NodeHealthy, report.EvidenceMissing},
+	Combine: func(n *facts.Node, findings []report.Finding) []report.Finding {
+		own := slices.DeleteFunc(slices.Clone(findings), func(f report.Finding) bool { return f.Code.Group() == report.GroupShrinking })
+		return append(findings, nodeHealthy(n, own)...)
+	},
+}
+
+func nodeHealthy(n *facts.Node, findings []report.Finding) []report.Finding {
+	if slices.ContainsFunc(findings, func(f report.Finding) bool { return f.Severity != report.Info }) {
+		return nil
 	}
 	var checked []string
 	var because []report.Evidence
 	if state, err := n.CPUState(); err == nil {
-		if what := managers.Of(n.Node).CheckpointChecked("CPU", n.Config.CPUManagerPolicy == "static", state.Checksums); what != "" {
+		if what := managers.Of(n).CheckpointChecked("CPU", n.Config.CPUManagerPolicy == "static", state.Checksums); what != "" {
 			checked = append(checked, what)
 			because = append(because, n.FileEvidence(facts.CPUStatePath, "policyName", state.PolicyName, managers.Verified(state.Checksums)))
 		}
 	}
 	if state, err := n.MemoryState(); err == nil {
-		if what := managers.Of(n.Node).CheckpointChecked("Memory", n.Config.MemoryManagerPolicy == "Static", state.Checksums); what != "" {
+		if what := managers.Of(n).CheckpointChecked("Memory", n.Config.MemoryManagerPolicy == "Static", state.Checksums); what != "" {
 			checked = append(checked, what)
 			because = append(because, n.FileEvidence(facts.MemoryStatePath, "policyName", state.PolicyName, managers.Verified(state.Checksums)))
 		}
@@ -43,10 +48,10 @@ func nodeHealthy(n *nodeCase, findings []report.Finding) []report.Finding {
 		}
 	}
 	arithmetic := ""
-	if said, quoted, sums := managers.Of(n.Node).StartChecked(); len(said) > 0 {
+	if said, quoted, sums := managers.Of(n).StartChecked(); len(said) > 0 {
 		checked, because, arithmetic = append(checked, said...), append(because, quoted...), sums
 	}
-	if ps := nodepressure.Thresholds(n.Node); len(ps) > 0 {
+	if ps := nodepressure.Thresholds(n); len(ps) > 0 {
 		checked = append(checked, "the eviction signals")
 		because = append(because, n.ConfigEvidence(ps[0].Threshold.Field, ps[0].Threshold.Text, ps[0].Text()))
 	}
@@ -54,9 +59,9 @@ func nodeHealthy(n *nodeCase, findings []report.Finding) []report.Finding {
 		if slices.ContainsFunc(findings, func(f report.Finding) bool { return f.Plays() != report.RoleContext }) {
 			return nil
 		}
-		f := report.NewFinding(report.EvidenceMissing, report.Proven, n.Subject(), "There is not enough data to diagnose this node: "+n.unread()+".")
-		f.Reason, f.Headline = reasonNotChecked, "not enough data to diagnose the node"
-		nodes.LittleKnown(n.Node, &f)
+		f := report.NewFinding(report.EvidenceMissing, report.Proven, n.Subject(), "There is not enough data to diagnose this node: "+unreadSources(n)+".")
+		f.Reason, f.Headline = check.ReasonNotChecked, "not enough data to diagnose the node"
+		LittleKnown(n, &f)
 		return []report.Finding{f}
 	}
 	f := report.NewFinding(report.NodeHealthy, report.Proven, n.Subject(), fmt.Sprintf("No fault found in %s.", check.Join(checked)), because...)
@@ -64,9 +69,9 @@ func nodeHealthy(n *nodeCase, findings []report.Finding) []report.Finding {
 	if active := len(slices.DeleteFunc(slices.Clone(n.Pods), func(p corev1.Pod) bool { return !facts.Active(&p) })); n.PodsErr == nil && len(n.Pods) > 0 {
 		f.Headline = check.Plural(active, "pod") + ", and " + f.Headline
 	}
-	if missing := n.notChecked(); len(missing) > 0 {
-		f.Reason, f.Role, f.State = reasonNotChecked, report.RoleUnknown, report.EvidenceMissing.State()
-		f.Title, f.Headline = titlePartlyChecked, "no fault found; not read: "+strings.Join(missing, ", ")
+	if missing := notChecked(n); len(missing) > 0 {
+		f.Reason, f.Role, f.State = check.ReasonNotChecked, report.RoleUnknown, report.EvidenceMissing.State()
+		f.Title, f.Headline = check.TitlePartlyChecked, "no fault found; not read: "+strings.Join(missing, ", ")
 		f.Summary += " Not checked: " + check.Join(missing) + "."
 		f.Cap(report.Likely)
 	}
@@ -74,7 +79,7 @@ func nodeHealthy(n *nodeCase, findings []report.Finding) []report.Finding {
 }
 
 // notChecked lists the sources without which a node cannot be called healthy.
-func (n *nodeCase) notChecked() (missing []string) {
+func notChecked(n *facts.Node) (missing []string) {
 	if n.ConfigErr != nil {
 		missing = append(missing, "kubelet config")
 	}
@@ -94,15 +99,15 @@ func (n *nodeCase) notChecked() (missing []string) {
 		missing = append(missing, "pods")
 	}
 	for i := range n.Pods {
-		if facts.Active(&n.Pods[i]) && slices.ContainsFunc(managers.PodClaims(n.Node, &n.Pods[i]), func(c managers.Claim) bool { return !c.Read && !c.Missing }) {
+		if facts.Active(&n.Pods[i]) && slices.ContainsFunc(managers.PodClaims(n, &n.Pods[i]), func(c managers.Claim) bool { return !c.Read && !c.Missing }) {
 			return append(missing, "ResourceClaims")
 		}
 	}
 	return missing
 }
 
-// unread names what would show whether the node is well, and was not read.
-func (n *nodeCase) unread() string {
+// unreadSources names what would show whether the node is healthy, and was not read.
+func unreadSources(n *facts.Node) string {
 	var out []string
 	_, cpuErr := n.CPUState()
 	_, memErr := n.MemoryState()

@@ -1,0 +1,40 @@
+package check
+
+import (
+	"slices"
+
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// Tier is how well a finding answers a question. The lowest is best.
+type Tier int
+
+// Ranking is what the tiers of a question depend on.
+type Ranking struct {
+	// Findings are in the order of [Order].
+	Findings []report.Finding
+	// Tried marks the findings whose fixes [Question.Try] has checked. The others are assumed to work.
+	Tried []bool
+}
+
+// Each gives every finding its tier.
+func (r Ranking) Each(tier func(report.Finding) Tier) []Tier {
+	out := make([]Tier, len(r.Findings))
+	for i, f := range r.Findings {
+		out[i] = tier(f)
+	}
+	return out
+}
+
+// Lead is the index of the finding that answers a question: the first of the lowest tier, or its root cause.
+func Lead(findings []report.Finding, tiers []Tier) int {
+	lead := slices.Index(tiers, slices.Min(tiers))
+	for range findings { // bounded, in case two findings explain each other
+		root := slices.IndexFunc(findings, func(f report.Finding) bool { return Explains(f, findings[lead]) })
+		if root < 0 {
+			break
+		}
+		lead = root
+	}
+	return lead
+}

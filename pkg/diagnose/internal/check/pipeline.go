@@ -1,0 +1,72 @@
+package check
+
+import "github.com/noderes/kubectl-noderes/pkg/report"
+
+// Question is what a command asks about one subject. Every question takes the same steps: run, combine, verify, rank
+// and answer. Only Run is required.
+type Question struct {
+	// Run applies the rules.
+	Run func() []report.Finding
+	// Combine are the rules that read other findings, in the order to apply them.
+	Combine []func([]report.Finding) []report.Finding
+	// Try checks the fixes of a finding that would lead, where that is too costly for all. It only records outcomes.
+	Try func(findings []report.Finding, i int)
+	// Verify checks the remaining fixes.
+	Verify func([]report.Finding)
+	// Tiers say how well each finding answers the question. Without them the first finding leads.
+	Tiers func(Ranking) []Tier
+	// Gaps are the data that the rules lacked.
+	Gaps func() []report.Gap
+	// Describe rewords the answer where the question is about more than the lead's own subject.
+	Describe func(findings []report.Finding, lead int, d *Draft)
+}
+
+// Findings runs and combines the rules, and returns the findings in order. Their fixes are not verified.
+func (q Question) Findings() []report.Finding {
+	findings := q.Run()
+	Order(findings)
+	for _, combine := range q.Combine {
+		findings = combine(findings)
+	}
+	Order(findings)
+	return findings
+}
+
+// Answer takes all steps. The answer is nil without a finding.
+func (q Question) Answer() ([]report.Finding, *report.Answer) {
+	findings := q.Findings()
+	if len(findings) == 0 {
+		return findings, nil
+	}
+	// An outcome can demote a finding, so the choice is repeated until the lead is one that was tried.
+	ranking := Ranking{Findings: findings, Tried: make([]bool, len(findings))}
+	lead := q.lead(ranking)
+	for q.Try != nil && !ranking.Tried[lead] {
+		q.Try(findings, lead)
+		ranking.Tried[lead] = true
+		lead = q.lead(ranking)
+	}
+	if q.Verify != nil {
+		q.Verify(findings)
+	}
+	for i := range findings {
+		rankRemedies(&findings[i])
+	}
+	Mark(findings, lead)
+
+	d := DraftOf(findings, lead)
+	if q.Gaps != nil {
+		d.Gaps = q.Gaps()
+	}
+	if q.Describe != nil {
+		q.Describe(findings, lead, &d)
+	}
+	return findings, NewAnswer(d)
+}
+
+func (q Question) lead(r Ranking) int {
+	if q.Tiers == nil {
+		return 0
+	}
+	return Lead(r.Findings, q.Tiers(r))
+}

@@ -1,0 +1,130 @@
+package check
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// assurance is how much is known of a remedy's effect, the most first.
+type assurance int
+
+const (
+	simulatedCure assurance = iota
+	admissible
+	unchecked
+	search // it only asks where else the pod would fit
+	failed
+)
+
+func assuranceOf(r report.Remedy) assurance {
+	switch {
+	case Failed(r):
+		return failed
+	case searches(r):
+		return search
+	case r.Check != nil && r.Check.Outcome == report.Clears:
+		return simulatedCure
+	case r.Check != nil && r.Check.Outcome == report.Admissible:
+		return admissible
+	}
+	return unchecked
+}
+
+// Failed reports whether a remedy was checked and does not work.
+func Failed(r report.Remedy) bool { return r.Check != nil && r.Check.Outcome == report.Fails }
+
+func searches(r report.Remedy) bool { return r.Steps.Runs("kubectl", "noderes", "whatif") }
+
+// checkable reports whether some check covers this kind of remedy. None covers advice or a program's setting.
+func checkable(r report.Remedy) bool {
+	return searches(r) || r.Check != nil && r.Check.Reason != report.NotSimulated && len(r.Settings) == 0
+}
+
+func changesKubelet(r report.Remedy) bool {
+	return slices.ContainsFunc(r.Steps.Edits(), func(e change.Edit) bool { return e.Kind == change.KubeletKind })
+}
+
+func actionable(r report.Remedy) bool { return len(r.Steps)+len(r.Settings) > 0 }
+
+// rankRemedies orders the remedies of a finding by their checks. A remedy that no check covers keeps the place that its
+// rule gave it. Afterwards the first remedy is what the answer starts with, and it has not failed.
+func rankRemedies(f *report.Finding) {
+	if len(f.Remedies) == 0 {
+		return
+	}
+	all := slices.Clone(f.Remedies) // findings can share them
+	usual := all[0]
+	var usable, failures []report.Remedy
+	for _, r := range all {
+		if Failed(r) {
+			failures = append(failures, r)
+		} else {
+			usable = append(usable, r)
+		}
+	}
+	if len(usable) == 0 {
+		usable = []report.Remedy{{Summary: strings.TrimSpace("No fix passed its check. " + usual.Check.Detail), Short: "no fix passed its check"}}
+	}
+	// A change of the kubelet affects every pod on the node, so no check moves it ahead of a change of the pod.
+	sortAmong(usable, func(r report.Remedy) bool { return checkable(r) && changesKubelet(r) })
+	sortAmong(usable, func(r report.Remedy) bool { return checkable(r) && !changesKubelet(r) })
+	if i, afterAdvice := best(usable); !afterAdvice {
+		usable = slices.Concat(usable[i:i+1], usable[:i], usable[i+1:])
+	}
+	// The short fix of the finding describes the remedy that its rule put first.
+	first := &usable[0]
+	if displaced := Failed(usual) || actionable(usual) && !first.Steps.Equal(usual.Steps); displaced && first.Short == "" {
+		first.Short = "run explain on it"
+	}
+	f.Remedies = append(usable, failures...)
+}
+
+// sortAmong orders some of the remedies by assurance, and leaves the others in their places.
+func sortAmong(remedies []report.Remedy, among func(report.Remedy) bool) {
+	ranked := slices.DeleteFunc(slices.Clone(remedies), func(r report.Remedy) bool { return !among(r) })
+	slices.SortStableFunc(ranked, func(a, b report.Remedy) int { return cmp.Compare(assuranceOf(a), assuranceOf(b)) })
+	for i, r := range remedies {
+		if among(r) {
+			remedies[i], ranked = ranked[0], ranked[1:]
+		}
+	}
+}
+
+// best is the first remedy with steps or settings, or else the first. If those steps have a risk or only query other nodes,
+// the advice that the rule put before them comes first.
+func best(usable []report.Remedy) (i int, afterAdvice bool) {
+	i = max(0, slices.IndexFunc(usable, actionable))
+	r, advice := usable[i], usable[0]
+	riskier := (r.Steps.Runnable() || len(r.Settings) > 0) && len(r.Cautions.Essential()) > 0 && len(advice.Cautions.Essential()) == 0
+	return i, i > 0 && (searches(r) || riskier)
+}
+
+// FixOf is the fix that an answer shows for a list of remedies. It is nil if each has failed its check.
+func FixOf(remedies []report.Remedy) *report.Fix {
+	usable := slices.DeleteFunc(slices.Clone(remedies), Failed)
+	if len(usable) == 0 {
+		return nil
+	}
+	i, afterAdvice := best(usable)
+	r := Spelled(usable[i])
+	fix := &report.Fix{Summary: r.Summary, Command: r.Command, Edits: r.Edits, Settings: r.Settings, Check: r.Check, Cautions: r.Cautions.Essential()}
+	fix.Caution = fix.Cautions.String()
+	if advice := usable[0]; afterAdvice {
+		fix.Summary = strings.TrimSpace(advice.Summary+" "+advice.Cautions.Essential().String()) + " Or: " + fix.Summary
+	}
+	return fix
+}
+
+// ShownCheck is the check of the first remedy with steps that has not failed. It is nil without one.
+func ShownCheck(f report.Finding) *report.Check {
+	for _, r := range f.Remedies {
+		if len(r.Steps) > 0 && !Failed(r) {
+			return r.Check
+		}
+	}
+	return nil
+}

@@ -1,0 +1,87 @@
+package coverage
+
+import (
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// passed reports whether the check of a group ran and found no current problem.
+func passed(findings []report.Finding, group report.Group) bool {
+	return slices.ContainsFunc(findings, func(f report.Finding) bool { return f.Code.Has(report.AllClear) && f.Code.Group() == group })
+}
+
+// Healthy reports whether a pod gets the all-clear: it is Ready or about to be, both its memory and its CPU time were
+// checked, and nothing else was found.
+func Healthy(c *facts.Pod, findings []report.Finding) bool {
+	notable := func(f report.Finding) bool {
+		role := f.Plays()
+		return f.Severity != report.Info || role != report.RoleHealthy && role != report.RoleContext && !f.Code.Has(report.Harmless)
+	}
+	return !slices.ContainsFunc(findings, notable) && passed(findings, report.GroupCPU) && passed(findings, report.GroupMemory) && (c.PodReady() || awaitsReadiness(c))
+}
+
+// awaitsReadiness reports whether a running container has yet to pass its readiness probe.
+func awaitsReadiness(c *facts.Pod) bool {
+	return slices.ContainsFunc(c.Containers(), func(k facts.Container) bool { return k.Running() && k.ReadinessProbe != nil && !k.Status.Ready })
+}
+
+// DescribeHealthy words the all-clear for the pod as a whole.
+func DescribeHealthy(c *facts.Pod, findings []report.Finding, d *check.Draft) {
+	d.About, d.Headline, d.Remedies = c.Object.Namespace+"/"+c.Object.Name, "no memory problem, and not throttled", nil
+	if check.Has(findings, report.CPUThrottleHistoryOnly) {
+		d.Headline += " now"
+	}
+	var because []report.Evidence
+	for _, f := range findings {
+		because = append(because, f.Because[:min(1, len(f.Because))]...)
+	}
+	d.Proof = check.Proof(because)
+	if i := slices.IndexFunc(findings, func(f report.Finding) bool { return f.Reason == cputime.RequestDiffersFromUsage }); i >= 0 {
+		d.Figures = append(d.Figures, findings[i].Figures[len(findings[i].Figures)-1])
+	}
+	if !c.PodReady() {
+		d.Headline += "; the pod is not Ready yet"
+		d.Cap(report.Likely)
+	}
+}
+
+// DescribeUnchecked withdraws an all-clear for which CPU time, memory or a requested device was not checked.
+func DescribeUnchecked(c *facts.Pod, findings []report.Finding, d *check.Draft) {
+	if d.Role != report.RoleHealthy {
+		return
+	}
+	withdraw := func(headline string) {
+		d.Restate(report.EvidenceMissing.State())
+		d.Role, d.Reason, d.Headline = report.RoleUnknown, check.ReasonNotChecked, headline
+		d.Cap(report.Likely)
+	}
+	cpu, memory := passed(findings, report.GroupCPU), passed(findings, report.GroupMemory)
+	switch {
+	case cpu == memory || d.Code == report.NothingHappened:
+	case cpu:
+		withdraw("no CPU throttling now; memory usage was not checked")
+		d.Title = check.TitlePartlyChecked
+		return
+	default:
+		withdraw("no memory problem; CPU throttling was not checked")
+		d.Title, d.Remedies = check.TitlePartlyChecked, nil // a lower limit is an option, not a fix
+		return
+	}
+	if c.Object.Status.Phase != corev1.PodRunning {
+		return
+	}
+	if len(d.Figures) == 0 {
+		d.Figures = managers.Alignment(c)
+	}
+	if unread := managers.Unread(c); len(unread) > 0 {
+		d.ShowFirst(report.Figure{Name: "checked", Text: d.Headline})
+		withdraw(check.Headline(check.Join(unread) + check.Verb(len(unread), " was", " were") + " not checked"))
+	}
+}

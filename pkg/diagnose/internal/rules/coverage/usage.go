@@ -1,0 +1,103 @@
+package coverage
+
+import (
+	"slices"
+
+	"github.com/noderes/kubectl-noderes/pkg/cgroup/eviction"
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/inuse"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/nodepressure"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// Unchecked reports whether a finding only says that the checks could not run.
+func Unchecked(f report.Finding) bool {
+	return f.Code == report.CgroupV1Unsupported || f.Code == report.EvidenceMissing && f.Reason == check.ReasonNotChecked
+}
+
+// addUsage gives a lead that names no cause the figures of current usage, and reports whether there are any.
+func addUsage(f *report.Finding, figures []report.Figure, because []report.Evidence) bool {
+	if len(figures) == 0 {
+		return false
+	}
+	if f.Code == report.EvidenceMissing {
+		f.Figures = nil // the usage figures name the limits too
+	}
+	f.Figures, f.Because = append(f.Figures, figures...), check.Dedupe(append(f.Because, because...))
+	return true
+}
+
+// unexplained is the finding that will lead because no rule found a problem or a cause, or nil.
+func unexplained(findings []report.Finding) *report.Finding {
+	gap, passed := -1, -1
+	for i := range findings {
+		switch f := &findings[i]; {
+		case Unchecked(*f) && (f.Severity != report.Info || f.Code == report.EvidenceMissing):
+			gap = i
+		case f.Severity != report.Info, f.Code.Group() == report.GroupEvidence, f.Plays() == report.RolePast && f.Code.Role() != report.RoleContext,
+			f.Plays() == report.RoleCause && f.Code.Group() != report.GroupPlacement:
+			return nil
+		case f.Plays() == report.RoleHealthy && passed < 0:
+			passed = i
+		}
+	}
+	switch {
+	case gap >= 0:
+		return &findings[gap]
+	case passed >= 0 && findings[passed].Headline == "" && !check.Has(findings, report.MemoryHealthy):
+		return &findings[passed]
+	}
+	return nil
+}
+
+// podUsage shows what a pod uses where no cause was found, and what stands out of that.
+func podUsage(c *facts.Pod, findings []report.Finding) []report.Finding {
+	f := unexplained(findings)
+	if f == nil {
+		return findings
+	}
+	figures, because := inuse.OfPod(c, c.Only)
+	if addUsage(f, figures, because) && Unchecked(*f) && c.PodReady() && len(c.FailedContainers()) == 0 {
+		f.Severity, f.Remedies = report.Info, nil
+		if h, ok := inuse.HintOf(c, c.Only); ok {
+			h.Describe(f)
+		}
+	}
+	return findings
+}
+
+// nodeUsage does the same for a node.
+func nodeUsage(n *facts.Node, findings []report.Finding) []report.Finding {
+	i := slices.IndexFunc(findings, func(f report.Finding) bool { return f.Plays() == report.RoleUnknown && f.Code.Has(report.Coverage) })
+	problem := func(f report.Finding) bool {
+		return f.Severity != report.Info && f.Plays() != report.RoleUnknown && f.Code.Group() != report.GroupShrinking
+	}
+	if i < 0 || slices.ContainsFunc(findings, problem) {
+		return findings
+	}
+	f := &findings[i]
+	figures, because := inuse.OfNode(n)
+	if _, ready, _ := n.Ready(); addUsage(f, figures, because) && ready && f.Code != report.NodeHealthy {
+		f.Severity, f.Remedies = report.Info, nil
+		if h, ok := inuse.HintOfNode(n); ok {
+			h.Describe(f)
+		}
+	}
+	return findings
+}
+
+// nodePressure reports that the node of a pod about which little is known is evicting pods.
+func nodePressure(c *facts.Pod, findings []report.Finding) []report.Finding {
+	i := check.Index(findings, report.EvidenceMissing)
+	if i < 0 || !c.PodReady() || eviction.Critical(c.Object) {
+		return findings
+	}
+	if f, pressures := &findings[i], nodepressure.Reported(c.Node); len(pressures) > 0 {
+		f.Reason, f.State, f.Headline = "NodePressure", "may be evicted", check.Headline("its node reports "+check.Join(pressures))
+		f.Because = append(f.Because, c.APIEvidence("status.conditions["+pressures[0]+"]", "True", "the kubelet evicts pods until the pressure ends"))
+		f.Remedies = []report.Remedy{{Summary: "Check what uses the node's resources.", Steps: change.ExplainNode(c.Node.Name)}}
+	}
+	return findings
+}

@@ -1,0 +1,97 @@
+package karpenter
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// blockerHeadlines say of so many nodes of a pool what blocks them.
+var blockerHeadlines = map[report.Code]string{
+	report.PDBBlocks:                   "PodDisruptionBudgets block %s",
+	report.SeveralPDBs:                 "overlapping PodDisruptionBudgets block %s",
+	report.PodDoNotDisrupt:             "karpenter.sh/do-not-disrupt on pods blocks %s",
+	report.NodeDoNotDisrupt:            "karpenter.sh/do-not-disrupt is set on %s",
+	report.ConsolidateAfterRunning:     "consolidateAfter has not elapsed on %s",
+	report.DestinationConsolidateAfter: "consolidateAfter of other nodes blocks %s",
+	report.PodsFitNowhere:              "spec.limits prevents the replacement of %s",
+}
+
+// DescribePool turns an answer about one of the pool's nodes into one about the pool, and adds its size.
+func DescribePool(name string, pool *report.PoolSummary, findings []report.Finding, lead int, out *check.Draft) {
+	of := func(nodes int) string { return fmt.Sprintf("%d of %s", nodes, check.Plural(pool.Now.Nodes, "node")) }
+	f := findings[lead]
+	blocked := scaledown.CountNodes(pool, func(v report.NodeVerdict) bool { return slices.Contains(v.Blockers, f.Code) })
+	headline := ""
+	switch format := blockerHeadlines[f.Code]; {
+	case format != "" && blocked > 0:
+		headline, out.Figures = fmt.Sprintf(format, of(blocked)), nil
+	case f.Reason == "ExcludedByRequirement":
+		headline = f.Headline
+	case f.Code.Has(report.Need) && scaledown.NeededNodes(pool) > 0:
+		needed := scaledown.NeededNodes(pool)
+		headline, out.Figures = of(needed)+check.Verb(needed, " is", " are")+" needed at the pods' current requests", nil
+		if fix := check.FixOf(out.Remedies); fix == nil || len(fix.Edits) == 0 || fix.Check != nil && fix.Check.Reason == scaledown.ReasonFreesNothing {
+			out.Remedies = []report.Remedy{{Summary: "No change is needed, unless the pods can run with lower requests or fewer scheduling constraints."}}
+		}
+	case f.Code == report.ProbablyRemovable:
+		headline, out.Figures = "no known blocker on "+of(scaledown.CountNodes(pool, func(v report.NodeVerdict) bool {
+			return v.Verdict == report.FateDeleted || v.Verdict == report.FateReplaced
+		})), nil
+		out.Title, out.Remedies = "", nil
+	case f.Subject.Kind == "Node" && scaledown.AboutSize(f):
+		headline = check.Headline("node " + f.Subject.Name + ": " + out.Headline)
+	}
+	if headline != "" {
+		out.About, out.Headline = "NodePool "+name, headline
+	}
+	out.Figures = slices.Insert(slices.Clone(out.Figures), 0, report.Figure{Name: "nodes", Text: poolSizeText(pool)})
+	if note := churnText(pool); note != "" {
+		out.Figures = append(out.Figures, report.Figure{Name: "note", Text: note})
+	}
+	for i, other := range findings {
+		listed := slices.ContainsFunc(pool.Causes, func(c report.PoolCause) bool { return c.Code == other.Code })
+		if i != lead && (listed || other.Code.Has(report.Need) || coveredByNeed(f, other) || slices.Contains([]report.Code{report.DriftQueued, report.ProbablyRemovable, report.BudgetsOpen}, other.Code)) {
+			findings[i].Repeats = true
+		}
+	}
+}
+
+// sizeText is the size of a pool now, and where it settles.
+func poolSizeText(pool *report.PoolSummary) string {
+	size := func(s report.PlanSize) string {
+		if s.HourlyCost == nil {
+			return fmt.Sprint(s.Nodes)
+		}
+		return fmt.Sprintf("%d (%s)", s.Nodes, scaledown.Monthly(*s.HourlyCost))
+	}
+	text := size(pool.Now)
+	if pool.Drifted > 0 {
+		text += fmt.Sprintf(", %d drifted", pool.Drifted)
+	}
+	switch {
+	case pool.Bounded:
+		return text + "; too large to forecast here, run plan"
+	case pool.Settled == nil:
+		return text
+	case size(*pool.Settled) == size(pool.Now):
+		return text + "; no removal expected now"
+	}
+	return text + "; settles at " + size(*pool.Settled)
+}
+
+func churnText(pool *report.PoolSummary) string {
+	var parts []string
+	for _, reason := range slices.SortedFunc(maps.Keys(pool.Removed), func(a, b string) int { return cmp.Or(pool.Removed[b]-pool.Removed[a], cmp.Compare(a, b)) }) {
+		parts = append(parts, fmt.Sprintf("%d %s", pool.Removed[reason], reason))
+	}
+	if len(parts) == 0 {
+		return ""
+	}
+	return "Recently disrupted nodes: " + scaledown.Some(parts) + "."
+}

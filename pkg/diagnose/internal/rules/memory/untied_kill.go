@@ -1,0 +1,25 @@
+package memory
+
+import (
+	"slices"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// ShowUntiedKill shows a kill in the kernel log that belongs to no known pod, beside an exit that nothing explains.
+var ShowUntiedKill = check.Combiner[*facts.Pod]{Combine: showUntiedKill}
+
+func showUntiedKill(c *facts.Pod, findings []report.Finding) []report.Finding {
+	i := check.Index(findings, report.CrashLoopBackOff, report.EvidenceMissing, report.ProgramEnded)
+	explains := func(f report.Finding) bool { return f.Severity != report.Info && f.Plays() == report.RoleCause }
+	if i < 0 || len(c.FailedContainers()) == 0 || slices.ContainsFunc(findings[:i], explains) {
+		return findings
+	}
+	if figure, e, ok := UntiedKill(c); ok {
+		f := &findings[i]
+		f.Figures, f.Because = slices.Insert(f.Figures, 0, figure), append(f.Because, e)
+	}
+	return findings
+}

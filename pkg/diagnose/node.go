@@ -1,0 +1,136 @@
+package diagnose
+
+import (
+	"slices"
+	"sync"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/nodes"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+)
+
+// Node explains one node. Errors: *NotFoundError.
+func Node(s *snapshot.Snapshot, name string, o Options) (report.Report, error) {
+	if known := s.NodeNames(); !slices.Contains(known, name) {
+		return report.Report{}, &facts.NotFoundError{What: "nodes", Name: name, Known: known}
+	}
+	n := facts.NewNode(s, name, o.At)
+	q := nodeQuestion(n)
+	found, versions, supposed := q.Run(), n.Versions(), len(o.Set) > 0
+	if supposed {
+		restarted, changed, err := simulator.Restart(n, o.Set, found)
+		if err != nil {
+			return report.Report{}, err
+		}
+		found, versions.Replay = restarted, changed.Versions().Replay
+	}
+	removal := o.removal(s, n.Gaps)
+	found = append(found, removal.Node(name)...)
+	versions.Karpenter = removal.Version()
+	if removal.Managed(name) {
+		versions.Replay += "; " + removal.RulesName()
+	}
+
+	q.Run = func() []report.Finding { return found }
+	q.Combine = append(q.Combine, entitleRemoval(removal.Managed(name)), func(findings []report.Finding) []report.Finding { return podsBeforeMinor(n, findings) })
+	if removal.Restarts(name) || removal.Removed(name) {
+		q.Combine = append(q.Combine, nodes.ExpectNotReady)
+	}
+	verdict := sync.OnceValue(func() *report.NodeVerdict { return removal.verdictOf(name, found) })
+	q.Try = func(findings []report.Finding, i int) { removal.tryForNode(n.Subject(), verdict(), findings, i) }
+	q.Verify = func(findings []report.Finding) {
+		removal.verifyRest(n.Subject(), findings)
+		settleFixes(s, findings)
+	}
+	q.Tiers = func(r check.Ranking) []check.Tier {
+		found = r.Findings
+		return nodeTiers(r, verdict(), supposed)
+	}
+	var placed *report.Placement
+	var gaps []report.Gap
+	q.Describe = func(findings []report.Finding, lead int, d *check.Draft) {
+		describeNode(n, findings, lead, d)
+		removal.karpenter.FoldBlockers(removal.NodeNamed(name), findings, lead, d)
+		placed = managers.Of(n).Placement(n.Pods)
+		gaps = n.Gaps.List() // what the rules of its pods lack is no gap of this report
+		if !supposed && showsPods(findings[lead]) {
+			if problems := podProblems(n); len(problems) > 0 {
+				describePods(n, problems, d)
+			}
+		}
+	}
+	findings, answer := q.Answer()
+	return report.Report{
+		APIVersion:    report.APIVersion,
+		Kind:          report.NodeReport,
+		Metadata:      nodeMetadata(n),
+		ObservedAt:    metav1.NewTime(n.At),
+		Versions:      versions,
+		Answer:        answer,
+		Findings:      findings,
+		Placement:     placed,
+		Consolidation: removal.verdictOf(name, findings),
+		Gaps:          gaps,
+	}, nil
+}
+
+// nodeQuestion asks what is wrong with a node itself, for explain and for scan.
+func nodeQuestion(n *facts.Node) check.Question {
+	return check.Question{
+		Run: func() []report.Finding {
+			found := check.Apply(nodeRules, n)
+			n.DoubtConfig(found)
+			return found
+		},
+		Combine: check.Combiners(n, nodeCombiners),
+		Verify:  func(findings []report.Finding) { settleFixes(n.Snap, findings) },
+		Tiers:   func(r check.Ranking) []check.Tier { return nodeTiers(r, nil, false) },
+	}
+}
+
+func nodeMetadata(n *facts.Node) report.Metadata {
+	if n.Object == nil {
+		return report.Metadata{Name: n.Name}
+	}
+	return report.Metadata{Name: n.Name, UID: string(n.Object.UID)}
+}
+
+// describeNode words the answer with the node as its subject.
+func describeNode(n *facts.Node, findings []report.Finding, lead int, d *check.Draft) {
+	d.Gaps = n.Gaps.List()
+	_, up, known := n.Ready()
+	switch scaleDown := d.Code.Group() == report.GroupShrinking; {
+	case scaleDown && d.Code.Has(report.Minor) && up: // it leads because the node was not checked
+	case scaleDown && d.Confidence != report.Proven:
+		d.Gaps = gap.OfCluster(d.Gaps) // no file on the node explains why it stays
+	case scaleDown, known && !up, !known && !d.Code.Has(report.Coverage):
+		d.Gaps = nil // a node that is not ready runs no debug pod
+	}
+	if d.Code.Group() == report.GroupShrinking {
+		blocked := d.Role == report.RoleCause && !removable(d.Finding)
+		for i, f := range findings {
+			allClear := f.Code.Has(report.Coverage) && f.Code.Role() == report.RoleHealthy
+			undecided := f.Code.Group() == report.GroupShrinking && f.Code.Role() == report.RoleUnknown
+			findings[i].Repeats = f.Repeats || allClear || blocked && undecided
+		}
+		if blocked {
+			d.Status = eventStatus(n.Snap, "Node", n.Name)
+		}
+	}
+	if d.Code.Has(report.BlocksEviction) && slices.ContainsFunc(findings, cordoned) {
+		d.ShowFirst(report.Figure{Name: "note", Text: "The node is cordoned, which is the first step of a drain."})
+	}
+	if d.Code.Has(report.PoolWide) {
+		d.State, d.About = "stays", "node "+n.Name+" of "+d.About
+	}
+	if i := slices.IndexFunc(findings, func(f report.Finding) bool { return f.Code.Has(report.Queued) }); i >= 0 && i != lead {
+		d.ShowFirst(report.Figure{Name: "note", Text: findings[i].Headline})
+		findings[i].Repeats = true
+	}
+}

@@ -1,0 +1,107 @@
+package diagnose
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/coverage"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/cpu"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/lifecycle"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/past"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+)
+
+// Pod explains one pod. Without a namespace the only pod of that name is
+// meant. Errors: *NotFoundError, *AmbiguousError, or pods that the snapshot
+// cannot give.
+func Pod(s *snapshot.Snapshot, namespace, name string, o Options) (report.Report, error) {
+	pods, err := s.Pods()
+	if err != nil {
+		if r, ok := gone(s, nil, namespace, name, o); ok {
+			return r, nil
+		}
+		return report.Report{}, fmt.Errorf("pods of the snapshot: %w", err)
+	}
+	pod, err := facts.FindPod(pods, namespace, name)
+	if missing := (*facts.NotFoundError)(nil); errors.As(err, &missing) {
+		if r, ok := gone(s, pods, namespace, name, o); ok {
+			return r, nil
+		}
+	}
+	if err != nil {
+		return report.Report{}, err
+	}
+	return explainPod(s, pod, o)
+}
+
+func explainPod(s *snapshot.Snapshot, pod *corev1.Pod, o Options) (report.Report, error) {
+	if o.Container != "" && !facts.HasContainer(pod, o.Container) {
+		return report.Report{}, &facts.NotFoundError{What: "containers", Name: o.Container, In: "pod " + pod.Namespace + "/" + pod.Name, Known: facts.ContainerNames(pod)}
+	}
+	n := facts.NewNode(s, pod.Spec.NodeName, o.At)
+	c := facts.NewPod(n, pod)
+	findings, answer := podQuestion(c, o).Answer()
+	placed, resources := managers.PlacementOf(c), cpu.Resources(c)
+	return report.Report{
+		APIVersion: report.APIVersion,
+		Kind:       report.PodReport,
+		Metadata:   report.Metadata{Namespace: pod.Namespace, Name: pod.Name, UID: string(pod.UID), Node: pod.Spec.NodeName},
+		ObservedAt: metav1.NewTime(n.At),
+		Versions:   n.Versions(),
+		Answer:     answer,
+		Findings:   findings,
+		Placement:  placed,
+		Resources:  resources,
+		Gaps:       n.Gaps.List(),
+	}, nil
+}
+
+// podQuestion asks what is wrong with a pod, for explain and for scan.
+func podQuestion(c *facts.Pod, o Options) check.Question {
+	c.Only = o.Container
+	withHistory := check.Combiner[*facts.Pod]{Combine: func(c *facts.Pod, findings []report.Finding) []report.Finding {
+		if h := o.history(c.Snap, c.Gaps); h != nil {
+			findings = past.Merge(c, findings, h)
+		}
+		check.Order(findings)
+		return findings
+	}}
+	return check.Question{
+		Run: func() []report.Finding {
+			found := check.Apply(podRules, c)
+			c.DoubtConfig(found)
+			return check.OfContainer(found, c.Only)
+		},
+		Combine: check.Combiners(c, slices.Concat(presentCombiners, []check.Combiner[*facts.Pod]{withHistory}, podCombiners)),
+		Verify: func(findings []report.Finding) {
+			verifyPod(c, findings)
+			settleFixes(c.Snap, findings)
+		},
+		Tiers: func(r check.Ranking) []check.Tier { return podTiers(r, coverage.Healthy(c, r.Findings)) },
+		Gaps:  c.Gaps.List,
+		Describe: func(findings []report.Finding, _ int, d *check.Draft) {
+			describePod(c, findings, d)
+			showLocalTime(c, d, o.Zone)
+		},
+	}
+}
+
+func describePod(c *facts.Pod, findings []report.Finding, d *check.Draft) {
+	if d.Code.Group() == report.GroupStart || d.Code.Has(report.StatusOnly) || lifecycle.Waiting(d.Finding) {
+		d.Gaps = nil // no file on the node explains these
+	}
+	if coverage.Healthy(c, findings) {
+		coverage.DescribeHealthy(c, findings, d)
+	} else {
+		d.Status = statusOf(c, d.Subject.Container).line(d.Heading())
+	}
+	coverage.DescribeUnchecked(c, findings, d)
+}
