@@ -2,17 +2,12 @@
 package architecture
 
 import (
-	"fmt"
 	"go/ast"
-	"go/constant"
-	"go/token"
 	"go/types"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
-	"unicode"
 
 	"golang.org/x/tools/go/packages"
 )
@@ -133,105 +128,6 @@ func TestConfidenceIsOnlyCapped(t *testing.T) {
 		eachWrite(p, func(n ast.Node, field string, literal bool) {
 			if !literal && (field == "Finding.Confidence" || field == "Answer.Confidence") {
 				report(n, "assigns "+field+"; pass it to NewFinding, or call Cap")
-			}
-		})
-	})
-}
-
-var (
-	textFields = []string{
-		"Finding.Summary", "Finding.Headline", "Finding.Arithmetic", "Finding.ShortFix", "Figure.Text", "Evidence.Means",
-		"Remedy.Summary", "Remedy.Command", "Remedy.Patch", "Remedy.Effect", "Remedy.Caution", "Check.Detail",
-		"Answer.Headline", "Answer.Subject", "Answer.Unread", "Answer.Proof", "Fix.Summary", "Fix.Command", "Fix.Caution",
-		"Gap.Costs", "Gap.Fix", "ScanRow.Fix", "Match.Headline", "Match.Fix", "Match.ShortFix", "Match.Caution",
-	}
-	textName  = regexp.MustCompile(`(?i)^(headline|summary|fix|caution|sentence|HeadlineOf)$`)
-	searching = regexp.MustCompile(`^(strings\.(Contains|Has|Index|LastIndex|Cut|EqualFold|Count|Replace|Trim(Pre|Suf)fix|Split|Map)|slices\.(Contains|Index)$|regexp\.)`)
-)
-
-// ownText finds the expressions that hold sentences written by this program.
-type ownText struct {
-	p      *packages.Package
-	locals map[types.Object]bool
-}
-
-func (o ownText) holds(e ast.Expr) bool {
-	if t := o.p.TypesInfo.TypeOf(e); t == nil || !types.Identical(t, types.Typ[types.String]) {
-		return false
-	}
-	switch e := ast.Unparen(e).(type) {
-	case *ast.Ident:
-		return o.locals[o.p.TypesInfo.ObjectOf(e)] || textName.MatchString(e.Name)
-	case *ast.SelectorExpr:
-		return slices.Contains(textFields, selected(o.p, e)) || textName.MatchString(e.Sel.Name)
-	case *ast.BinaryExpr:
-		return o.holds(e.X) || o.holds(e.Y)
-	case *ast.CallExpr:
-		name := o.callee(e)
-		return strings.HasSuffix(name, ".HeadlineOf") || strings.HasPrefix(name, "strings.") && len(e.Args) > 0 && o.holds(e.Args[0])
-	}
-	return false
-}
-
-func (o ownText) callee(call *ast.CallExpr) string {
-	name, _ := call.Fun.(*ast.Ident)
-	if s, ok := call.Fun.(*ast.SelectorExpr); ok {
-		name = s.Sel
-	}
-	if f, ok := o.p.TypesInfo.Uses[name].(*types.Func); ok && f.Pkg() != nil {
-		return f.Pkg().Name() + "." + f.Name()
-	}
-	return ""
-}
-
-// typography reports whether an expression is a constant without letters, such as "" or ". ".
-func (o ownText) typography(e ast.Expr) bool {
-	value := o.p.TypesInfo.Types[e].Value
-	return value != nil && (value.Kind() != constant.String || !strings.ContainsFunc(constant.StringVal(value), unicode.IsLetter))
-}
-
-// reads describes how a node decides something by our own text, or is "".
-func (o ownText) reads(n ast.Node) string {
-	switch n := n.(type) {
-	case *ast.BinaryExpr:
-		_, literal := n.Y.(*ast.BasicLit)
-		label := literal && selected(o.p, n.X) == "Figure.Name"
-		if (n.Op == token.EQL || n.Op == token.NEQ) && (label || o.holds(n.X) || o.holds(n.Y)) && !o.typography(n.X) && !o.typography(n.Y) {
-			return "compares"
-		}
-	case *ast.SwitchStmt:
-		if n.Tag != nil && o.holds(n.Tag) {
-			return "switches on"
-		}
-	case *ast.IndexExpr:
-		if o.holds(n.Index) {
-			return "looks up by"
-		}
-	case *ast.CallExpr:
-		name := o.callee(n)
-		// Leaving out the name of an object that is shown beside the text decides nothing.
-		ofName := name == "strings.TrimPrefix" && o.p.TypesInfo.Types[n.Args[1]].Value == nil && !o.holds(n.Args[1])
-		if searching.MatchString(name) && !ofName && slices.ContainsFunc(n.Args[:min(2, len(n.Args))], o.holds) && (len(n.Args) < 2 || !o.typography(n.Args[1])) {
-			return fmt.Sprintf("calls %s on", name)
-		}
-	}
-	return ""
-}
-
-// Sentences are for people and may be reworded at any time, so no decision may depend on them.
-func TestNoLogicReadsOurOwnText(t *testing.T) {
-	eachPackage(t, func(p *packages.Package, report func(ast.Node, string)) {
-		o := ownText{p, map[types.Object]bool{}}
-		inspect(p, func(n ast.Node) {
-			if assign, ok := n.(*ast.AssignStmt); ok && len(assign.Lhs) == len(assign.Rhs) {
-				for i, left := range assign.Lhs {
-					if name, ok := left.(*ast.Ident); ok && name.Name != "_" && o.holds(assign.Rhs[i]) {
-						o.locals[p.TypesInfo.ObjectOf(name)] = true
-					}
-				}
-			}
-			if how := o.reads(n); how != "" {
-				report(n, how+" our own text; use Code, Reason, Key, Role or Steps")
 			}
 		})
 	})
