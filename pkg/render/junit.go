@@ -80,10 +80,7 @@ func testsOf(r report.Report) []testCase {
 		if r.Scan != nil {
 			subject = whoOf(r.Scan.Rows[i])
 		}
-		t := testCase{name: string(f.Code) + " " + subject, kind: string(f.Severity), failure: f.Heading() + ": " + headlineOf(f), text: f.Summary}
-		if fix := fixAt(r, i); fix != nil {
-			t.text += "\n" + fix.Summary + warning("\n", fix.Caution) + "\n" + fix.Command
-		}
+		t := testCase{name: string(f.Code) + " " + subject, kind: string(f.Severity), failure: f.Heading() + ": " + headlineOf(f), text: f.Summary + fixText(r, i)}
 		out = append(out, t)
 	}
 	unchecked := slices.IndexFunc(r.Findings, func(f report.Finding) bool {
@@ -109,19 +106,22 @@ func testsOf(r report.Report) []testCase {
 	return out
 }
 
-// fixAt is the fix of a finding: that of the answer made from it, or else its first remedy.
-func fixAt(r report.Report, i int) *report.Fix {
+// fixText is the fix of a finding: that of the answer made from it, or else its first remedy.
+func fixText(r report.Report, i int) string {
 	f, a := r.Findings[i], r.Answer
 	if r.Scan != nil {
 		a = r.Scan.Rows[i].Answer
 	}
+	lines := func(summary, caution, command string) string {
+		return "\n" + summary + warning("\n", caution) + "\n" + command
+	}
 	switch {
 	case a != nil && a.Fix != nil && (f.Lead || r.Scan != nil):
-		return a.Fix
+		return lines(a.Fix.Summary, a.Fix.Caution, a.Fix.Command)
 	case len(f.Remedies) > 0:
-		return &report.Fix{Summary: f.Remedies[0].Summary, Command: f.Remedies[0].Command, Caution: f.Remedies[0].Caution}
+		return lines(f.Remedies[0].Summary, f.Remedies[0].Caution, f.Remedies[0].Command)
 	}
-	return nil
+	return ""
 }
 
 // warning is a fix's warning after a separator, "" if it has none.

@@ -230,8 +230,9 @@ func (m Memory) Text(limit uint64) string {
 	for _, part := range []struct {
 		bytes uint64
 		what  string
-	}{{m.Anon, anon}, {m.Shared, shared}, {m.Cache, cache}, {m.Slab, slab}} {
-		if part.bytes > m.Total/10 || part.what == anon && part.bytes > 0 {
+		above uint64 // the size from which it matters
+	}{{m.Anon, anon, 0}, {m.Shared, shared, m.Total / 10}, {m.Cache, cache, m.Total / 10}, {m.Slab, slab, m.Total / 10}} {
+		if part.bytes > part.above {
 			parts = append(parts, check.Bytes(part.bytes)+" "+part.what)
 		}
 	}
