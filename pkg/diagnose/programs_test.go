@@ -91,6 +91,14 @@ func TestRecordedNeighbors(t *testing.T) {
 	}
 }
 
+// The console pod has an exec session, which inherited the oom_score_adj of containerd's shim.
+func TestRecordedExecSessionIsNoMisconfiguration(t *testing.T) {
+	r, err := Scan(openProgram(t, "stock.1"), Scope{Pods: &workload.Selection{}}, Options{})
+	if err != nil || slices.ContainsFunc(r.Findings, func(f report.Finding) bool { return f.Code == report.OOMScoreAdjDiffers }) {
+		t.Errorf("%q, %v", lines(r), err)
+	}
+}
+
 // The kubelet had garbage-collected the killed container, so the status has no lastState.
 func TestRecordedLeakWithoutLastState(t *testing.T) {
 	if a := recordedProgram(t, "feed.no-last-state").Answer; a.Reason != "UnboundedGrowth" || len(a.Fix.Edits) > 0 {

@@ -35,8 +35,11 @@ func oomScoreAdjDiffers(c *facts.Pod) []report.Finding {
 		}
 		own := procs.Scored(c, k)
 		var other []cgroup.Process
+		startedRight := slices.ContainsFunc(own, func(p cgroup.Process) bool { return p.OOMScoreAdj == want })
 		for _, p := range own {
-			if p.OOMScoreAdj != want && scoreFits(c.Node, p) != facts.No {
+			// An exec session or probe can inherit the value of containerd's shim, which is that of the sandbox.
+			execSession := startedRight && p.OOMScoreAdj == cgroup.OOMScoreAdjSandbox
+			if p.OOMScoreAdj != want && !execSession && scoreFits(c.Node, p) != facts.No {
 				other = append(other, p)
 			}
 		}
