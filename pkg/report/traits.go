@@ -20,6 +20,8 @@ const (
 	Coverage
 	// OutranksCPU problems lead before any shortage of CPU time.
 	OutranksCPU
+	// Throttling findings measure their harm alike, so it orders them across codes.
+	Throttling
 	// ChildProcess kills leave the container running, so its status does not show them.
 	ChildProcess
 	// StatusOnly problems are not explained by any file on the node.

@@ -17,8 +17,9 @@ func Order(findings []report.Finding) {
 			cmp.Compare(a.Severity.Rank(), b.Severity.Rank()),
 			cmp.Compare(relevance(a), relevance(b)),
 			cmp.Compare(a.Confidence.Rank(), b.Confidence.Rank()),
-			cmp.Compare(a.Code.Position(), b.Code.Position()),
+			cmp.Compare(position(a.Code), position(b.Code)),
 			cmp.Compare(b.Harm, a.Harm),
+			cmp.Compare(a.Code.Position(), b.Code.Position()),
 			cmp.Compare(a.Subject.Kind, b.Subject.Kind),
 			cmp.Compare(a.Subject.Namespace, b.Subject.Namespace),
 			cmp.Compare(a.Subject.Name, b.Subject.Name),
@@ -33,6 +34,16 @@ func Order(findings []report.Finding) {
 			findings[j] = cause
 		}
 	}
+}
+
+var throttlingPosition = slices.IndexFunc(report.Catalogue(), func(e report.Entry) bool { return e.Traits&report.Throttling != 0 })
+
+// position is a code's place in the catalogue. Codes whose harm is comparable share one.
+func position(code report.Code) int {
+	if code.Has(report.Throttling) {
+		return throttlingPosition
+	}
+	return code.Position()
 }
 
 // relevance puts a problem that is over behind current ones, and last what answers nothing.

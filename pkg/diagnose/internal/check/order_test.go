@@ -42,7 +42,7 @@ func TestMarkJoinsContainersOfOneCause(t *testing.T) {
 }
 
 func TestHarmOrdersEqualFindings(t *testing.T) {
-	findings := []report.Finding{finding(report.CPUQuotaThrottled, report.Proven, "a-sidecar"), finding(report.CPUQuotaThrottled, report.Proven, "worker")}
+	findings := []report.Finding{finding(report.CPUQuotaThrottled, report.Proven, "a-sidecar"), finding(report.CPUQuotaBurstThrottled, report.Proven, "worker")}
 	findings[0].Harm, findings[1].Harm = 0.1, 3
 	if Order(findings); findings[0].Subject.Container != "worker" {
 		t.Errorf("%s leads, although it waits less", findings[0].Subject.Container)

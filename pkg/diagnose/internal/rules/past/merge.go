@@ -37,7 +37,7 @@ func Merge(c *facts.Pod, now []report.Finding, h *prometheus.History) []report.F
 			// The history has every occurrence, and the present at most the last.
 			f.Because = append(f.Because, now[i].Because...)
 			f.Figures = withStrip(f.Figures, slices.Concat(f.Figures, lacking(now[i], f)))
-			f.Remedies = append(f.Remedies, now[i].Remedies[min(1, len(now[i].Remedies)):]...)
+			f.Remedies = mergedRemedies(now[i], f)
 			now[i] = f
 		default:
 			now[i].Because = append(now[i].Because, f.Because...)
@@ -65,6 +65,18 @@ func sameCause(now, before report.Finding) bool {
 		return both(throttling...)
 	}
 	return false
+}
+
+// mergedRemedies replace the first remedy of a current finding by those of the history, which knows the peaks of memory.
+// The demand for CPU and the settings of a program are only known now, so such a remedy stays first.
+func mergedRemedies(now, history report.Finding) []report.Remedy {
+	if len(now.Remedies) == 0 {
+		return history.Remedies
+	}
+	if first := now.Remedies[0]; len(first.Settings) > 0 || now.Code.Has(report.Throttling) && len(first.Steps.Edits()) > 0 {
+		return now.Remedies
+	}
+	return slices.Concat(history.Remedies, now.Remedies[1:])
 }
 
 // lacking are the Cause row and the bar of a current finding, where the finding that replaces it has none.
