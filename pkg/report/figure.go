@@ -34,6 +34,7 @@ const (
 	FigureTimeout FigureKind = "timeout" // the timeout of a failing probe
 	FigureCPU     FigureKind = "cpu"     // a CPU shortage that may contribute to another problem
 	FigureUptime  FigureKind = "uptime"  // how long a container ran
+	FigureKilled  FigureKind = "killed"  // when a container was killed or ended
 	FigureOthers  FigureKind = "others"  // other containers or pods with the same problem
 )
 

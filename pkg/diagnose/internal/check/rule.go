@@ -2,7 +2,11 @@
 // and the formatting of numbers and lists.
 package check
 
-import "github.com/noderes/kubectl-noderes/pkg/report"
+import (
+	"slices"
+
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
 
 // Rule is one cause: the codes it can report and the function that looks for it. S is its subject.
 type Rule[S any] struct {
@@ -35,13 +39,20 @@ func Apply[S any](rules []Rule[S], subject S) []report.Finding {
 	return out
 }
 
-// Bind turns rules about a package's own view of a subject into rules about the subject.
-func Bind[S, V any](view func(S) V, rules []Rule[V]) []Rule[S] {
-	out := make([]Rule[S], len(rules))
-	for i, r := range rules {
-		out[i] = Rule[S]{r.Codes, func(s S) []report.Finding { return r.Find(view(s)) }}
+// Registry returns the function with which a rule's file adds the rule to lists. They stay in the order of the catalogue,
+// so that no result depends on the names of files.
+func Registry[S any](lists ...*[]Rule[S]) func(find func(S) []report.Finding, codes ...report.Code) {
+	return RegistryOf(func(s S) S { return s }, lists...)
+}
+
+// RegistryOf is [Registry] for rules about a package's own view of the subject.
+func RegistryOf[S, V any](view func(S) V, lists ...*[]Rule[S]) func(find func(V) []report.Finding, codes ...report.Code) {
+	return func(find func(V) []report.Finding, codes ...report.Code) {
+		for _, list := range lists {
+			*list = append(*list, Rule[S]{codes, func(s S) []report.Finding { return find(view(s)) }})
+			slices.SortStableFunc(*list, func(a, b Rule[S]) int { return a.Codes[0].Position() - b.Codes[0].Position() })
+		}
 	}
-	return out
 }
 
 // Spell derives the command, patch and edits of each remedy from its steps, and the text of its cautions.

@@ -24,7 +24,7 @@ func Figures(c *facts.Pod, k facts.Container, how, after string) []report.Figure
 	if end.FinishedAt.IsZero() {
 		return nil
 	}
-	out := []report.Figure{{Name: how, Text: c.Clocks([]time.Time{end.FinishedAt.Time}) + after}}
+	out := []report.Figure{{Kind: report.FigureKilled, Name: how, Text: c.Clocks([]time.Time{end.FinishedAt.Time}) + after}}
 	if end.StartedAt.Unix() > 0 && !end.FinishedAt.Before(&end.StartedAt) {
 		text := check.Lasted(end.FinishedAt.Sub(end.StartedAt.Time))
 		if k.Status.RestartCount > 0 {

@@ -18,6 +18,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
+func init() {
+	podRule(podAdmissionLoop, report.AdmissionLoop)
+	nodeRule(admissionLoop, report.AdmissionLoop)
+}
+
 // longestPause is the longest that a controller waits before it replaces a
 // failed pod: a DaemonSet's, whose pauses double up to it; a Job's end at 10 min
 // and a ReplicaSet does not wait. Refusals further apart are no loop.

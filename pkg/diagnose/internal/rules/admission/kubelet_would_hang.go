@@ -16,6 +16,12 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() {
+	podRule(deviceHintsHang, report.KubeletWouldHang)
+	podRule(notBegun, report.KubeletWouldHang)
+	nodeRule(nodeWouldHang, report.KubeletWouldHang)
+}
+
 // nodeWouldHang speaks of a kubelet whose start does not come to an end: the
 // choice of the reserved CPUs by distribute-cpus-across-numa.
 func nodeWouldHang(n *nodeView) []report.Finding {

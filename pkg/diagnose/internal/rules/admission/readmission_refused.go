@@ -13,6 +13,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(readmissionRefused, report.ReadmissionRefused) }
+
 // refusedAgain says whether the kubelet had admitted the refused pod before: at
 // its restart it admits every pod again, and one that is refused then fails
 // although it ran. proven is false where only the checkpoint speaks for it,

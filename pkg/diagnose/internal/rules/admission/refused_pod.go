@@ -17,6 +17,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() {
+	podRule(refusedPod, report.SMTAlignmentRefused, report.TopologyAffinityRefused, report.CPUsExhausted, report.MemoryGroupConflict, report.PodPoolEmpty, report.MemoryExhausted,
+		report.InitContainerNUMATrap, report.FitCheckRefused, report.KubeletWouldHang, report.RefusalUnexplained)
+}
+
 // refused says whether the kubelet refused the pod, at once or after a restart.
 func (c *podView) refused() bool {
 	s := c.Object.Status

@@ -18,6 +18,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(resizeStates, report.ResizeInfeasible, report.ResizePending) }
+
 // resizeStates speaks of an in-place resize that is not done: one that the
 // kubelet will never grant (resize-infeasible), or one that waits, is under way
 // or has failed (resize-pending). The conditions PodResizePending and

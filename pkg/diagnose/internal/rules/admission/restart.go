@@ -16,6 +16,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() {
+	podRule(podRestartRefuses, report.WouldBeRefusedNow)
+	nodeRule(restartRefuses, report.WouldBeRefusedNow)
+}
+
 // readmit is a pod that a restart of the kubelet would refuse.
 type readmit struct {
 	pod             *corev1.Pod

@@ -9,24 +9,17 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// PodRules are those that speak of a pod.
-var PodRules = check.Bind(podOf, []check.Rule[*podView]{
-	{Codes: []report.Code{report.SMTAlignmentRefused, report.TopologyAffinityRefused, report.CPUsExhausted, report.MemoryGroupConflict, report.PodPoolEmpty, report.MemoryExhausted,
-		report.InitContainerNUMATrap, report.FitCheckRefused, report.KubeletWouldHang, report.RefusalUnexplained}, Find: refusedPod},
-	{Codes: []report.Code{report.KubeletWouldHang}, Find: deviceHintsHang},
-	{Codes: []report.Code{report.KubeletWouldHang}, Find: notBegun},
-	{Codes: []report.Code{report.ReadmissionRefused}, Find: readmissionRefused},
-	{Codes: []report.Code{report.AdmissionLoop}, Find: podAdmissionLoop},
-	{Codes: []report.Code{report.WouldBeRefusedNow}, Find: podRestartRefuses},
-	{Codes: []report.Code{report.ResizeInfeasible, report.ResizePending}, Find: resizeStates},
-})
+// PodRules are the rules about a pod.
+var PodRules []check.Rule[*facts.Pod]
 
-// NodeRules are those that speak of a node.
-var NodeRules = check.Bind(nodeOf, []check.Rule[*nodeView]{
-	{Codes: []report.Code{report.KubeletWouldHang}, Find: nodeWouldHang},
-	{Codes: []report.Code{report.AdmissionLoop}, Find: admissionLoop},
-	{Codes: []report.Code{report.WouldBeRefusedNow}, Find: restartRefuses},
-})
+// NodeRules are the rules about a node.
+var NodeRules []check.Rule[*facts.Node]
+
+// The functions with which a rule's file registers it.
+var (
+	podRule  = check.RegistryOf(podOf, &PodRules)
+	nodeRule = check.RegistryOf(nodeOf, &NodeRules)
+)
 
 // Simulator answers questions about a pod or kubelet settings that do not exist yet. The driver supplies the
 // rules of other packages that judge the simulated node.

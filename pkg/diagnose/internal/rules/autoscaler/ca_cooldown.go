@@ -14,6 +14,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { nodeRule(caCooldown, report.CACooldown) }
+
 // pause is a time in which the autoscaler removes nothing.
 type pause struct {
 	what   string

@@ -12,6 +12,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { nodeRule(caLocalStorage, report.CALocalStorage) }
+
 // caLocalStorage: a pod with an emptyDir on disk or a hostPath holds its node
 // (Cluster Autoscaler 1.36, simulator/drainability/rules/localstorage).
 func caLocalStorage(a *Node) []report.Finding {

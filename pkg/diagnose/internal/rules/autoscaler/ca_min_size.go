@@ -8,6 +8,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { nodeRule(caMinSize, report.CAMinSize) }
+
 // caMinSize: the node group has no more nodes than it must have (Cluster
 // Autoscaler 1.36, core/scaledown/planner: NodeGroupMinSizeReached).
 func caMinSize(a *Node) []report.Finding {

@@ -13,6 +13,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { nodeRule(caNotUnderutilized, report.CANotUnderutilized) }
+
 // caNotUnderutilized: the pods request as much of the node as the threshold or
 // more (Cluster Autoscaler 1.36, core/scaledown/eligibility). A node group may
 // have a threshold of its own, which no API object shows.

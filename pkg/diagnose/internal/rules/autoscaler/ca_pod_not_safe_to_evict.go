@@ -9,6 +9,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { nodeRule(caPodNotSafeToEvict, report.CAPodNotSafeToEvict) }
+
 // caPodNotSafeToEvict: a pod says of itself that it must not be evicted, or only
 // once it has run to its end (Cluster Autoscaler 1.36,
 // simulator/drainability/rules/notsafetoevict).

@@ -12,6 +12,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { nodeRule(caPodWithoutController, report.CAPodWithoutController) }
+
 // caPodWithoutController: a pod that nobody is known to make again holds its
 // node: it has no controller, its controller is gone, or it is of a kind that
 // the autoscaler does not know (Cluster Autoscaler 1.36,

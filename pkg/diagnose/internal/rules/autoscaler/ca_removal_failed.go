@@ -15,6 +15,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { nodeRule(caRemovalFailed, report.CARemovalFailed) }
+
 // lastTry is for how long a failed removal tells why the node is still there. The
 // autoscaler tries again once the node has been unneeded anew.
 const lastTry = 3 * time.Hour

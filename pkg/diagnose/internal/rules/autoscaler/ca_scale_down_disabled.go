@@ -8,6 +8,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { nodeRule(caScaleDownDisabled, report.CAScaleDownDisabled) }
+
 // caScaleDownDisabled: an annotation excepts the node, with the exact value
 // "true" (Cluster Autoscaler 1.36, core/scaledown/eligibility), or a flag keeps
 // the autoscaler from removing any node.

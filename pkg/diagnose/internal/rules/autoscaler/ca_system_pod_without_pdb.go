@@ -13,6 +13,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
+func init() { nodeRule(caSystemPodWithoutPDB, report.CASystemPodWithoutPDB) }
+
 // caSystemPodWithoutPDB: a pod of kube-system that no PodDisruptionBudget
 // selects holds its node, since 1.33 only for a time after its creation (Cluster
 // Autoscaler 1.36, simulator/drainability/rules/system). One for which that time

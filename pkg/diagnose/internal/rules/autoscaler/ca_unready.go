@@ -12,6 +12,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { nodeRule(caUnready, report.CAUnready) }
+
 // caUnready: a node that is not ready goes later than others, or never, and too
 // many of them stop the autoscaler for the whole cluster (Cluster Autoscaler
 // 1.36, core/scaledown/unneeded, clusterstate: IsClusterHealthy).

@@ -9,6 +9,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { nodeRule(autoscalerNoPlace, report.PodsFitNowhere) }
+
 // autoscalerNoPlace: the Cluster Autoscaler removes a node only if each of its pods
 // fits on a node that stays. It makes none for them (Cluster Autoscaler 1.36,
 // simulator/cluster.go: findPlaceFor), and of a node that is used enough it does not

@@ -16,6 +16,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() {
+	removalRule((*Node).hangs, report.DrainStuck)
+	removalRule(func(a *Node) []report.Finding { return []report.Finding{removedByAutoscaler(a)} }, report.AlreadyDisrupting)
+}
+
 // lateRemoval is after how long a node that the Cluster Autoscaler removes should be
 // gone: it gives pods 10 min to end (--max-graceful-termination-sec), and the provider
 // takes the rest.

@@ -13,26 +13,16 @@ import (
 )
 
 // rules are those of nodes that the Cluster Autoscaler may remove and does not.
-var rules = []check.Rule[*Node]{
-	{Codes: []report.Code{report.CAScaleDownDisabled}, Find: caScaleDownDisabled},
-	{Codes: []report.Code{report.CAPodNotSafeToEvict}, Find: caPodNotSafeToEvict},
-	{Codes: []report.Code{report.CAPodWithoutController}, Find: caPodWithoutController},
-	{Codes: []report.Code{report.CALocalStorage}, Find: caLocalStorage},
-	{Codes: []report.Code{report.CASystemPodWithoutPDB}, Find: caSystemPodWithoutPDB},
-	{Codes: []report.Code{report.CANotUnderutilized}, Find: caNotUnderutilized},
-	{Codes: []report.Code{report.CAMinSize}, Find: caMinSize},
-	{Codes: []report.Code{report.CACooldown}, Find: caCooldown},
-	{Codes: []report.Code{report.CAUnready}, Find: caUnready},
-	{Codes: []report.Code{report.CARemovalFailed}, Find: caRemovalFailed},
-	{Codes: []report.Code{report.TopologySpreadFloor}, Find: autoscalerSpread},
-	{Codes: []report.Code{report.PodsFitNowhere}, Find: autoscalerNoPlace},
-}
+var rules []check.Rule[*Node]
 
 // removalRules are those of nodes that it is removing.
-var removalRules = []check.Rule[*Node]{
-	{Codes: []report.Code{report.DrainStuck}, Find: (*Node).hangs},
-	{Codes: []report.Code{report.AlreadyDisrupting}, Find: func(a *Node) []report.Finding { return []report.Finding{removedByAutoscaler(a)} }},
-}
+var removalRules []check.Rule[*Node]
+
+// The functions with which a rule's file registers it.
+var (
+	nodeRule    = check.Registry(&rules)
+	removalRule = check.Registry(&removalRules)
+)
 
 // Codes are those that the rules can give.
 func Codes() []report.Code {

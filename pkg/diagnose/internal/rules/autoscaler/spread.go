@@ -11,6 +11,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { nodeRule(autoscalerSpread, report.TopologySpreadFloor) }
+
 // autoscalerSpread: some releases of the Cluster Autoscaler keep the node that they
 // would remove in their simulation. A spread over hostnames then counts it as a domain
 // without pods, so that no other node may take a second one.

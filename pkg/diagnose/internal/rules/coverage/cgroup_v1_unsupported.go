@@ -13,6 +13,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() {
+	podRule(podCgroupV1, report.CgroupV1Unsupported)
+	nodeRule(nodeCgroupV1, report.CgroupV1Unsupported)
+}
+
 // podCgroupV1 and nodeCgroupV1 name a node whose controllers are on cgroup v1
 // (or hybrid): of its figures only those of CPU time, CPU sets and the use of memory are read, and only where a
 // person kept them, for no node pod does. What the API says still holds.

@@ -8,14 +8,16 @@ import (
 )
 
 // PodRules are the rules about a pod.
-var PodRules = []check.Rule[*facts.Pod]{
-	{Codes: []report.Code{report.CgroupV1Unsupported}, Find: podCgroupV1},
-}
+var PodRules []check.Rule[*facts.Pod]
 
 // NodeRules are the rules about a node.
-var NodeRules = []check.Rule[*facts.Node]{
-	{Codes: []report.Code{report.CgroupV1Unsupported}, Find: nodeCgroupV1},
-}
+var NodeRules []check.Rule[*facts.Node]
+
+// The functions with which a rule's file registers it.
+var (
+	podRule  = check.Registry(&PodRules)
+	nodeRule = check.Registry(&NodeRules)
+)
 
 // Rules that read other findings. The driver applies them in its own order.
 var (

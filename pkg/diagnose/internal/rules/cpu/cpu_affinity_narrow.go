@@ -14,6 +14,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(cpuAffinityNarrow, report.CPUAffinityNarrow) }
+
 // startsContainers are processes of which a container's can take over the CPU affinity.
 var startsContainers = regexp.MustCompile(`^(?:containerd|containerd-shim.*|crio|conmon|dockerd|k3s.*|rke2|k0s|kubelite)$`)
 

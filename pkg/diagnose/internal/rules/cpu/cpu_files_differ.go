@@ -15,6 +15,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() {
+	podRule(cpuFilesDifferFromSpec, report.CPUFilesDifferFromSpec)
+	nodeRule(nodeCPUFilesDiffer, report.CPUFilesDifferFromSpec)
+}
+
 // cpuFilesDifferFromSpec compares cpu.max and cpu.weight of a pod's cgroups
 // with every value that spec, allocated and actuated resources could have
 // produced, exact or rounded, by either weight formula.

@@ -13,6 +13,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(cpuInitThrottled, report.CPUInitThrottled) }
+
 // startWindow is how long after its start a container counts as starting: a
 // convention of this project.
 const startWindow = 2 * time.Minute

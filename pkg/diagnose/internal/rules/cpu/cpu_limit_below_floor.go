@@ -10,6 +10,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(cpuLimitBelowFloor, report.CPULimitBelowFloor) }
+
 // cpuLimitBelowFloor says that a CPU limit is smaller than the least quota, 1 ms
 // in each period, which the kubelet writes instead (cm.MilliCPUToQuota): below
 // 10m at the usual period of 100 ms, below 200m at 5 ms.

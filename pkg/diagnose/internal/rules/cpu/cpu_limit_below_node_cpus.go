@@ -11,6 +11,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(cpuLimitBelowNodeCPUs, report.CPULimitBelowNodeCPUs) }
+
 // cpuLimitBelowNodeCPUs says, where no counters say more, what a runtime that
 // counts the node's CPUs would do to a smaller limit: N threads spend the
 // quota in 1/N of its length and stand still for the rest of the period.

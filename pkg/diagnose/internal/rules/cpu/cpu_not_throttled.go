@@ -11,6 +11,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(cpuNotThrottled, report.CPUNotThrottled) }
+
 // cpuNotThrottled says that no quota holds a container back now, with the
 // numbers that show it: no quota at any level that was read, or none that
 // throttled in the sample.

@@ -14,6 +14,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(cpuParentThrottled, report.CPUParentThrottled) }
+
 // cpuParentThrottled reports containers that a parent cgroup throttles while their own quota does not: a pod-level limit, a pod's
 // total that a neighbor uses up, or a quota that someone set higher up. An idle container is not affected.
 func cpuParentThrottled(c *Pod) []report.Finding {

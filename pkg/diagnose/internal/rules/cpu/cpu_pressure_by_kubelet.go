@@ -14,6 +14,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() {
+	podRule(cpuPressureByKubelet, report.CPUStarvedByWeight, report.CPUSharedPoolCrowded)
+}
+
 // pressuredShare is the part of the time from which one 10-second average is taken for contention.
 // It is above WaitingShare, because nothing confirms it.
 const pressuredShare = 0.25

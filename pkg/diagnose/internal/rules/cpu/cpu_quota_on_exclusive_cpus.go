@@ -9,6 +9,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(cpuQuotaOnExclusiveCPUs, report.CPUQuotaOnExclusiveCPUs) }
+
 // cpuQuotaOnExclusiveCPUs speaks of containers that own their CPUs and have a
 // CFS quota all the same. Since Kubernetes 1.33 (gate
 // DisableCPUQuotaWithExclusiveCPUs, locked on in 1.37) the kubelet sets none;

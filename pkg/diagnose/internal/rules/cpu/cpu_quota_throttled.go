@@ -11,6 +11,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(cpuQuotaThrottled, report.CPUQuotaThrottled, report.CPUQuotaBurstThrottled) }
+
 // cpuQuotaThrottled reports containers that their own CPU limit throttles, from whichever source was read.
 func cpuQuotaThrottled(c *Pod) []report.Finding {
 	var out []report.Finding

@@ -9,6 +9,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(cpuSandboxThrottled, report.CPUParentThrottled, report.CPUNotThrottled) }
+
 // cpuSandboxThrottled speaks of a pod whose containers run in a sandbox: one quota
 // holds for all of them, and only the pod's cgroup counts.
 func cpuSandboxThrottled(c *Pod) []report.Finding {

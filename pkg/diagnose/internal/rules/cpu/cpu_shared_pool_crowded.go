@@ -10,6 +10,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() {
+	podRule(cpuSharedPoolCrowded, report.CPUSharedPoolCrowded)
+	nodeRule(nodePoolCrowded, report.CPUSharedPoolCrowded)
+}
+
 // cpuSharedPoolCrowded speaks of containers on a shared pool that exclusive CPUs
 // have left too small: the requests of those who share it add up to more than
 // it has, or they wait for its CPUs while others of the node are idle. Exclusive

@@ -15,6 +15,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(cpuStarvedByWeight, report.CPUStarvedByWeight) }
+
 // cpuStarvedByWeight speaks of containers that wait for CPUs while no quota
 // holds them back: the CPUs are busy with siblings, and cpu.weight decides who
 // gets them. The part a container is sure of is the product of its shares at

@@ -10,6 +10,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(cpuThrottleHistoryOnly, report.CPUThrottleHistoryOnly) }
+
 // cpuThrottleHistoryOnly reports containers whose totals show throttling that newer data do not: a sample, PSI or the recent usage.
 // It is silent while any container of the pod is throttled.
 func cpuThrottleHistoryOnly(c *Pod) []report.Finding {

@@ -8,6 +8,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(cpuWeightFormulasDiffer, report.CPUWeightFormulasDiffer) }
+
 // weightFormula is how a container's cpu.weight came from its request.
 type weightFormula string
 

@@ -12,6 +12,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(kernelQuotaBug, report.KernelQuotaBug) }
+
 // clearlyBelow is the use of the quota of the active periods below which a
 // kernel that lets slices of quota expire is a cause of its own.
 const clearlyBelow = 0.8

@@ -16,6 +16,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() {
+	podRule(podCPUBusy, report.NodeCPUBusy, report.NodeCPUSlowed)
+	nodeRule(nodeCPUBusy, report.NodeCPUBusy, report.NodeCPUSlowed)
+}
+
 // nodeCPUBusy speaks of a node whose CPU time is used up: by pods and services, by interrupts, or taken by the hypervisor.
 func nodeCPUBusy(n *Node) []report.Finding {
 	t, ok := n.Time()

@@ -13,6 +13,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() {
+	podRule(podCPUSlowed, report.NodeCPUSlowed)
+	nodeRule(nodeCPUSlowed, report.NodeCPUSlowed)
+}
+
 // How long ago a line of the kernel log may be to speak of now: for the node, and for a pod on it, which may have been well since.
 const (
 	slowedLately = time.Hour

@@ -12,6 +12,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { nodeRule(nodeReservationByWeight, report.NodeReservationByWeight) }
+
 // nodeReservationByWeight says how reserved CPU is kept: kubepods gets a weight
 // for the allocatable CPUs and no quota, by design. It matters only against
 // system.slice and only while both want more than there is.

@@ -2,6 +2,11 @@ package drain
 
 import "github.com/noderes/kubectl-noderes/pkg/report"
 
+func init() {
+	nodeRule(leaving, report.DrainStuck)
+	nodeRule(nodeUpdateFailed, report.NodeUpdateFailed)
+}
+
 // leaving: somebody removes or empties the node, and that does not come to its end. Of a
 // node with a NodeClaim that is told by what the claim says.
 func leaving(n *Node) []report.Finding {

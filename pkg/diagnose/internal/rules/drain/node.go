@@ -17,13 +17,10 @@ type Node struct {
 	*scaledown.Node
 }
 
-var rules = []check.Rule[*Node]{
-	{Codes: []report.Code{report.NotManaged}, Find: notManaged},
-	{Codes: []report.Code{report.DrainStuck}, Find: leaving},
-	{Codes: []report.Code{report.NodeUpdateFailed}, Find: nodeUpdateFailed},
-	{Codes: []report.Code{report.PDBBlocks, report.SeveralPDBs}, Find: evictionRefused},
-	{Codes: []report.Code{report.VolumeZone}, Find: volumeZone},
-}
+var rules []check.Rule[*Node]
+
+// nodeRule registers a rule, from its own file.
+var nodeRule = check.Registry(&rules)
 
 // Find applies the rules to one node.
 func Find(c *scaledown.Cluster, n *scaledown.Node) []report.Finding {

@@ -16,6 +16,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { nodeRule(notManaged, report.NotManaged) }
+
 // notManaged: neither Karpenter nor the Cluster Autoscaler has the node, so that
 // only a person removes it. It is never proven: an autoscaler may run outside of
 // the cluster and write no status.

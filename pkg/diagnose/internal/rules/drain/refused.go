@@ -11,6 +11,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { nodeRule(evictionRefused, report.PDBBlocks, report.SeveralPDBs) }
+
 // Refused are the pods that the eviction API refuses by their PodDisruptionBudgets,
 // whoever asks.
 func (n *Node) Refused() []report.Finding {

@@ -9,6 +9,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { nodeRule(volumeZone, report.VolumeZone) }
+
 // volumeZone: a volume keeps a pod in its zone. Nodes elsewhere pass every other check, and those in the zone fail one. For Karpenter's
 // nodes the simulation of consolidation says so.
 func volumeZone(n *Node) []report.Finding {

@@ -13,6 +13,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() {
+	podRule(podDiskExhausted, report.DiskExhausted)
+	nodeRule(diskExhausted, report.DiskExhausted, report.PIDsLimitReached)
+}
+
 // diskExhausted speaks of a disk without room or inodes for which the kubelet neither evicts nor reports DiskPressure: it has no
 // threshold for them, as of inodes on K3s and wherever evictionHard names other signals alone.
 func diskExhausted(n *facts.Node) []report.Finding {

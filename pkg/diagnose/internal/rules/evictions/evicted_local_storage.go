@@ -15,6 +15,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(evictedLocalStorage, report.EvictedLocalStorage) }
+
 // evictedLocalStorage speaks of a pod that the kubelet ended because of a limit
 // of its own for the node's disk, whatever room the node had: sizeLimit of an
 // emptyDir volume, limits.ephemeral-storage of one container, or of all together

@@ -21,6 +21,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(evictedNodePressure, report.EvictedNodePressure) }
+
 // evictedNodePressure speaks of a pod that the kubelet ended, or refused, because
 // the node was short of memory, disk space, inodes or process numbers (kubelet 1.34 to
 // 1.37, eviction manager). Only a pod that has ended was evicted; the

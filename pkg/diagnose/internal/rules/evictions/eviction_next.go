@@ -14,6 +14,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() {
+	podRule(podEvictionNext, report.EvictionNext)
+	nodeRule(nodeEvictionNext, report.EvictionNext)
+}
+
 // nodeEvictionNext says which pod the kubelet would evict next, where a signal
 // stands at its threshold or near it: signals, thresholds and the ranking are the
 // eviction manager's (kubelet 1.34 to 1.38, pkg/kubelet/eviction).

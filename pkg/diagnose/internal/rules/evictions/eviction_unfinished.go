@@ -15,6 +15,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() {
+	podRule(evictionUnfinished, report.EvictionUnfinished)
+	nodeRule(nodeEvictionUnfinished, report.EvictionUnfinished)
+}
+
 // evictionUnfinished speaks of an event Evicted whose pod runs on: the kubelet
 // sends the event first and writes phase Failed, reason Evicted only once the pod
 // is dead (kubelet 1.34 to 1.38, evictPod and killPodNow). On a node that thrashes

@@ -15,6 +15,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { nodeRule(nodeEvictions, report.EvictedNodePressure) }
+
 // nodeEvictions sums up on the node's report which of its pods were evicted.
 func nodeEvictions(n *facts.Node) []report.Finding {
 	const rows = 5

@@ -12,6 +12,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { nodeRule(nodeMemoryShort, report.NodeMemoryShort) }
+
 // nodeMemoryShort speaks of a node whose memory is nearly used up while its kubelet evicts nobody yet: its threshold lies below, or
 // there is none. The kernel then drops pages of programs and reads them from the disk again, so that all of the node seems to hang.
 func nodeMemoryShort(n *facts.Node) []report.Finding {

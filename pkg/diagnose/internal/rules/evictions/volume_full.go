@@ -13,6 +13,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(volumeFull, report.VolumeFull) }
+
 // volumeFull speaks of claims of a pod that have no room or no inodes left, by the kubelet's own figures. No node condition tells of
 // them, and the program only says "No space left on device".
 func volumeFull(c *facts.Pod) []report.Finding {

@@ -13,6 +13,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { nodeRule(alreadyDisrupting, report.AlreadyDisrupting) }
+
 // alreadyDisrupting: the node is on its way out (Karpenter 1.14,
 // pkg/controllers/disruption/queue.go, pkg/controllers/node/termination). All
 // that time it consumes budget.

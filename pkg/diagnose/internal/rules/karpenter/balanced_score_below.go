@@ -9,6 +9,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { nodeRule(balancedScoreBelow, report.BalancedScoreBelow) }
+
 // balancedScoreBelow: not even the node's deletion would be approved, so no
 // replacement would. Karpenter skips it without an event.
 func balancedScoreBelow(n *nodeCase) []report.Finding {

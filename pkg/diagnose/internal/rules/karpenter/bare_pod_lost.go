@@ -11,6 +11,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { nodeRule(barePodLost, report.BarePodLost) }
+
 // barePodLost: a pod that nothing makes again keeps no node of Karpenter's, as
 // it keeps those of the Cluster Autoscaler; it goes with its node for good.
 func barePodLost(n *nodeCase) []report.Finding {

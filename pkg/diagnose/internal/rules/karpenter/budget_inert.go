@@ -11,6 +11,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { budgetRule(budgetInert, report.BudgetInert) }
+
 // budgetInert: a budget limits nothing, because it names no reason or because
 // its windows have no length.
 func budgetInert(p *Pool) []report.Finding {

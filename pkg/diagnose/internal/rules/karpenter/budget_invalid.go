@@ -8,6 +8,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { budgetRule(BudgetInvalid, report.BudgetInvalid) }
+
 // BudgetInvalid: one budget that cannot be evaluated closes every reason of the
 // pool, those that it does not name too.
 func BudgetInvalid(p *Pool) []report.Finding {

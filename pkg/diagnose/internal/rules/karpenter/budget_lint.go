@@ -14,6 +14,14 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() {
+	budgetRule(budgetNeverFires, report.BudgetNeverFires)
+	budgetRule(budgetWithoutReasons, report.BudgetWithoutReasons)
+	budgetRule(budgetDefaultReplaced, report.BudgetDefaultReplaced)
+	budgetRule(BudgetOneBarsMultiNode, report.BudgetOneBarsMultiNode)
+	budgetRule(budgetLocalTime, report.BudgetLocalTime)
+}
+
 // budgetNeverFires: a schedule without any hit is taken for one that is always
 // open.
 func budgetNeverFires(p *Pool) []report.Finding {

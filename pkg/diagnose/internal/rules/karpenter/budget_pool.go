@@ -4,7 +4,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/budget"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
@@ -22,21 +21,6 @@ type Pool struct {
 	WithoutPods bool
 
 	capacities corev1.ResourceList // see capacity
-}
-
-// budgetRules are those of the budgets of a pool.
-var budgetRules = []check.Rule[*Pool]{
-	{Codes: []report.Code{report.BudgetZeroNow}, Find: budgetZeroNow},
-	{Codes: []report.Code{report.BudgetUsedUp}, Find: budgetUsedUp},
-	{Codes: []report.Code{report.BudgetZeroAlways}, Find: budgetZeroAlways},
-	{Codes: []report.Code{report.BudgetInvalid}, Find: BudgetInvalid},
-	{Codes: []report.Code{report.BudgetNeverFires}, Find: budgetNeverFires},
-	{Codes: []report.Code{report.BudgetInert}, Find: budgetInert},
-	{Codes: []report.Code{report.BudgetWithoutReasons}, Find: budgetWithoutReasons},
-	{Codes: []report.Code{report.BudgetDefaultReplaced}, Find: budgetDefaultReplaced},
-	{Codes: []report.Code{report.BudgetOneBarsMultiNode}, Find: BudgetOneBarsMultiNode},
-	{Codes: []report.Code{report.BudgetLocalTime}, Find: budgetLocalTime},
-	{Codes: []report.Code{report.BudgetsOpen}, Find: budgetsOpen},
 }
 
 // Usage counts the pool's nodes for a reason of Karpenter's version.

@@ -14,6 +14,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { budgetRule(budgetUsedUp, report.BudgetUsedUp) }
+
 // budgetUsedUp: the budgets leave some, and nodes under way or not ready take
 // all of it. Karpenter says nothing of that.
 func budgetUsedUp(p *Pool) []report.Finding { return p.UsedUp(p.States) }

@@ -6,6 +6,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { budgetRule(budgetZeroAlways, report.BudgetZeroAlways) }
+
 // budgetZeroAlways: the budgets come to 0 for some reasons at all times.
 func budgetZeroAlways(p *Pool) []report.Finding { return p.withSpare(p.ZeroAlways(p.States)) }
 

@@ -11,6 +11,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { budgetRule(budgetZeroNow, report.BudgetZeroNow) }
+
 // budgetZeroNow: the budgets come to 0 for some reasons, until a window closes.
 func budgetZeroNow(p *Pool) []report.Finding {
 	found := p.ZeroNow(p.States)

@@ -7,6 +7,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { budgetRule(budgetsOpen, report.BudgetsOpen) }
+
 // budgetsOpen says what each reason may do now where no budget stands in the
 // way of any.
 func budgetsOpen(p *Pool) []report.Finding {

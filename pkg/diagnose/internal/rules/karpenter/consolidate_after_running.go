@@ -17,6 +17,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { nodeRule(consolidateAfterRunning, report.ConsolidateAfterRunning) }
+
 // consolidateAfterRunning: the node has been quiet for less than
 // consolidateAfter (Karpenter 1.14,
 // pkg/controllers/nodeclaim/disruption/consolidation.go). The condition

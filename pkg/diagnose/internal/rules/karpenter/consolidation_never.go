@@ -7,6 +7,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() {
+	nodeRule(ofPool(consolidationNever), report.ConsolidationNever)
+	poolRule(consolidationNever, report.ConsolidationNever)
+}
+
 // consolidationNever: without a duration in consolidateAfter no node of the
 // pool ever becomes consolidatable, and so none is removed as empty either
 // (Karpenter 1.14, pkg/controllers/disruption/emptiness.go and

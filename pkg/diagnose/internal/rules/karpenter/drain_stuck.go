@@ -17,6 +17,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { nodeRule(drainStuck, report.DrainStuck) }
+
 // passingHold is how long a PodDisruptionBudget that will allow evictions again
 // may hold a drain before that counts as stuck: the successors of the pods that
 // went have to become ready.

@@ -16,6 +16,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() {
+	nodeRule(ofPool(driftLoop), report.DriftLoop)
+	poolRule(driftLoop, report.DriftLoop)
+}
+
 const (
 	// soonDrifted is how long a successor lives at most before it is drifted again.
 	soonDrifted = 2 * time.Hour

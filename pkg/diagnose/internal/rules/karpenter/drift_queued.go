@@ -13,6 +13,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { nodeRule(driftQueued, report.DriftQueued) }
+
 // driftQueued: the node is to be replaced because it no longer is what its pool
 // asks for. Marking asks no budget, replacing does, one node of a dynamic pool
 // in a pass (Karpenter 1.14, pkg/controllers/disruption/drift.go).

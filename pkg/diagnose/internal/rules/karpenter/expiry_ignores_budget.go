@@ -14,6 +14,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { nodeRule(expiryIgnoresBudget, report.ExpiryIgnoresBudget) }
+
 // expiryNear is how far ahead an expiry is told of even where no budget says
 // otherwise.
 const expiryNear = 24 * time.Hour

@@ -14,6 +14,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() {
+	nodeRule(nodeUnsynced, report.KarpenterUnsynced)
+	poolRule(poolUnsynced, report.KarpenterUnsynced)
+}
+
 // launching is how long a NodeClaim may be without an instance as a matter of
 // course.
 const launching = time.Minute

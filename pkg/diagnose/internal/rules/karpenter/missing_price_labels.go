@@ -12,6 +12,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { nodeRule(missingPriceLabels, report.MissingPriceLabels) }
+
 // missingPriceLabels: consolidation leaves out a node whose price it cannot
 // look up.
 func missingPriceLabels(n *nodeCase) []report.Finding {

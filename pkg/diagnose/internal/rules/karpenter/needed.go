@@ -11,6 +11,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { nodeRule(needed, neededCodes...) }
+
 // neededCodes say why consolidation keeps a node even if nothing blocks it.
 var neededCodes = []report.Code{report.PodsFitNowhere, report.NoCheaperReplacement, report.SpotToSpotBarred, report.NeedsSeveralReplacements, report.BalancedScoreBelow,
 	report.TopologySpreadFloor, report.AntiAffinityFloor, report.VolumeZone, report.DestinationConsolidateAfter}

@@ -7,6 +7,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() {
+	nodeRule(nodeBudgets, budgetCodes...)
+	nodeRule(nodeBudgetOneBarsMultiNode, report.BudgetOneBarsMultiNode)
+}
+
 var budgetCodes = []report.Code{report.BudgetZeroNow, report.BudgetZeroAlways, report.BudgetUsedUp, report.BudgetInvalid}
 
 // nodeBudgets are the budgets of the node's pool, for the reasons for which

@@ -9,6 +9,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { nodeRule(nodeDoNotDisrupt, report.NodeDoNotDisrupt) }
+
 // nodeDoNotDisrupt: the annotation on the node itself stops every method, with
 // the exact value "true" (Karpenter 1.14,
 // pkg/controllers/state/statenode.go: ValidateNodeDisruptable).

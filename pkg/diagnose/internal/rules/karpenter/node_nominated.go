@@ -17,6 +17,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { nodeRule(nodeNominated, report.NodeNominated) }
+
 // batchMaxDuration is the default of Karpenter's BATCH_MAX_DURATION, by which it
 // reckons how long a nomination lasts.
 const batchMaxDuration = 10 * time.Second

@@ -11,6 +11,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { nodeRule(nodeRebooting, report.NodeRebooting) }
+
 // rebootIssued is the condition's reason once the provider restarts the instance.
 const rebootIssued = "RebootIssued"
 

@@ -16,6 +16,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { nodeRule(nodeClaimNotInitialized, report.NodeClaimNotInitialized) }
+
 // nodeClaimNotInitialized: a node that Karpenter does not take for ready is
 // never a candidate, and counts in no budget (Karpenter 1.14,
 // pkg/controllers/nodeclaim/lifecycle/initialization.go).

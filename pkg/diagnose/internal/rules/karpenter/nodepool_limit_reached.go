@@ -12,6 +12,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() {
+	nodeRule(ofPool(nodePoolLimitReached), report.NodePoolLimitReached)
+	poolRule(nodePoolLimitReached, report.NodePoolLimitReached)
+}
+
 // nodePoolLimitReached: the pool uses all of a limit, so that no node is
 // launched for it beside those it has (Karpenter 1.14,
 // pkg/controllers/provisioning/scheduling and pkg/apis/v1/nodepool.go:

@@ -17,6 +17,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { nodeRule(nodePoolNotFound, report.NodePoolNotFound) }
+
 // freshEvent is how old an event may be to tell of a state that the objects do
 // not show: Karpenter repeats it every two minutes while the state lasts.
 const freshEvent = 5 * time.Minute

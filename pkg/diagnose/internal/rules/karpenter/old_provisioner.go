@@ -14,6 +14,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() {
+	nodeRule(ofProvisioner, report.NotManaged, report.ConsolidationNever, report.PolicyWhenEmpty, report.PodDoNotDisrupt)
+}
+
 // doNotEvict is what do-not-disrupt was called then.
 const doNotEvict = "karpenter.sh/do-not-evict"
 

@@ -12,6 +12,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { nodeRule(pdbBlocks, report.PDBBlocks) }
+
 // pdbBlocks: a PodDisruptionBudget that allows no eviction now keeps the node
 // of every pod that it selects (Karpenter 1.14, pkg/utils/pdb/pdb.go). One
 // finding for each budget.

@@ -14,6 +14,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() {
+	nodeRule(podDoNotDisrupt, report.PodDoNotDisrupt)
+	nodeRule(doNotDisruptIgnored, report.DoNotDisruptIgnored)
+}
+
 // podDoNotDisrupt: one protected pod keeps its node, until its annotation is
 // taken away or, where it is a duration, has passed (Karpenter 1.14,
 // pkg/utils/pod/scheduling.go: IsDoNotDisruptActive).

@@ -18,6 +18,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { nodeRule(podEventNotRecorded, report.PodEventNotRecorded) }
+
 // podEventNotRecorded: a pod event later than status.lastPodEventTime restarted
 // no clock. Within 10 s of the recorded one that is by design (Karpenter 1.14,
 // pkg/controllers/nodeclaim/podevents). It is told while it makes the node count

@@ -10,6 +10,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() {
+	nodeRule(nodePolicyWhenEmpty, report.PolicyWhenEmpty)
+	poolRule(policyWhenEmpty, report.PolicyWhenEmpty)
+}
+
 // policyWhenEmpty: the pool gives up only nodes with nothing to move on them,
 // and these have something (Karpenter 1.14,
 // pkg/controllers/disruption/consolidation.go: ShouldDisrupt).

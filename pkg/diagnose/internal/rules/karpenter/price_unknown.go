@@ -9,6 +9,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { nodeRule(priceUnknown, report.PriceUnknown) }
+
 const statePrices = "Supply prices in a CSV file with the columns instance_type,zone,capacity_type,usd_per_hour."
 
 // priceUnknown: what the node costs is told by nothing, so neither its savings

@@ -11,6 +11,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { nodeRule(repairIgnoresBudget, report.RepairIgnoresBudget) }
+
 // repairIgnoresBudget: an unhealthy node is replaced after a time, without
 // asking budgets or sparing pods, unless too many of its pool are unhealthy
 // (Karpenter 1.6 to 1.14, pkg/controllers/node/health, and later with the flag

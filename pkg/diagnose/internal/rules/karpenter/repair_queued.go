@@ -12,6 +12,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { nodeRule(repairQueued, report.RepairQueued) }
+
 // repairQueued: an unhealthy node is repaired by the first method of a pass, which
 // asks the budgets for Unhealthy and starts a replacement before it empties the
 // node (Karpenter 1.15, pkg/controllers/disruption/repair.go). The policies are

@@ -19,6 +19,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { nodeRule(severalPDBs, report.SeveralPDBs) }
+
 // severalPDBs: the eviction API refuses a pod that more than one
 // PodDisruptionBudget selects, whatever they allow, and so Karpenter takes it
 // for one that cannot go (Karpenter 1.14, pkg/utils/pdb/pdb.go; 1.6 and before

@@ -8,6 +8,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() {
+	nodeRule(ofPool(staticNodePool), report.StaticNodePool)
+	poolRule(staticNodePool, report.StaticNodePool)
+}
+
 // staticNodePool: a pool of a fixed number of nodes is neither emptied nor
 // consolidated; only spec.replicas shrinks it (Karpenter 1.14,
 // pkg/controllers/static).

@@ -8,6 +8,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { nodeRule(devicesUnhealthy, report.DevicesUnhealthy) }
+
 // devicesUnhealthy speaks of devices that a node has and cannot give to pods: the kubelet
 // counts them in its capacity, and only healthy ones in what is allocatable.
 func devicesUnhealthy(n *nodeView) []report.Finding {

@@ -10,6 +10,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { nodeRule(ignoredSetting, report.KubeletConfigInvalid) }
+
 // ignoredSetting speaks of settings in the kubelet's file that no kubelet has. It starts without them: what cannot be read strictly is
 // read once more, leaving out what is not known.
 func ignoredSetting(n *nodeView) []report.Finding {

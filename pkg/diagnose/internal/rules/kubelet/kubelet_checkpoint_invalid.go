@@ -11,6 +11,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() {
+	podRule(podCheckpointInvalid, report.KubeletCheckpointInvalid)
+	startRule(checkpointInvalid, report.KubeletCheckpointInvalid)
+}
+
 // checkpointInvalid speaks of a checkpoint that the kubelet refuses at its
 // next start: corrupt, unreadable, of a form that this version does not read,
 // written under another policy, or with a content that is not this machine's.

@@ -10,6 +10,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() {
+	podRule(podStartFaults, report.ReservedMemoryMismatch, report.TooManyNUMANodes, report.KubeletConfigInvalid)
+	startRule(kubeletConfigInvalid, report.KubeletConfigInvalid)
+}
+
 // kubeletConfigInvalid speaks of a setting with which the kubelet does not
 // start: an option, a value, a pair of options or a feature gate.
 func kubeletConfigInvalid(n *nodeView) []report.Finding {

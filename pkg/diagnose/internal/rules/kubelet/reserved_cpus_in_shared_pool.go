@@ -14,6 +14,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() {
+	podRule(podReservedInSharedPool, report.ReservedInSharedPool)
+	nodeRule(nodeReservedInSharedPool, report.ReservedInSharedPool)
+}
+
 const strictReservation = "strict-cpu-reservation"
 
 // reservedPool is the part of the shared pool that is reserved for the system.

@@ -17,6 +17,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { startRule(reservedMemoryMismatch, report.ReservedMemoryMismatch) }
+
 // reservedMemoryMismatch speaks of reservedMemory whose sum over the NUMA nodes
 // is not what the node keeps back of that type: the kubelet then does not start
 // with the Memory Manager's Static policy.

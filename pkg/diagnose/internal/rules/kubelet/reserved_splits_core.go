@@ -13,6 +13,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { nodeRule(reservedSplitsCore, report.ReservedSplitsCore) }
+
 // reservedSplitsCore says that under full-pcpus-only the siblings of reserved
 // CPUs can never be pinned, although the scheduler counts them (policy_static.go,
 // enforceSMTAlignment).

@@ -1,37 +1,26 @@
 package kubelet
 
 import (
-	"slices"
-
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
-	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 )
 
-// PodRules are those that speak of a pod.
-var PodRules = check.Bind(podOf, []check.Rule[*podView]{
-	{Codes: []report.Code{report.ReservedInSharedPool}, Find: podReservedInSharedPool},
-	{Codes: []report.Code{report.KubeletCheckpointInvalid}, Find: podCheckpointInvalid},
-	{Codes: []report.Code{report.UnevenCoreAverages}, Find: podUnevenCores},
-	{Codes: []report.Code{report.ReservedMemoryMismatch, report.TooManyNUMANodes, report.KubeletConfigInvalid}, Find: podStartFaults},
-})
+// PodRules are the rules about a pod.
+var PodRules []check.Rule[*facts.Pod]
 
 // StartRules report why the kubelet's next start fails.
-var StartRules = check.Bind(nodeOf, []check.Rule[*nodeView]{
-	{Codes: []report.Code{report.ReservedMemoryMismatch}, Find: reservedMemoryMismatch},
-	{Codes: []report.Code{report.TooManyNUMANodes}, Find: tooManyNUMANodes},
-	{Codes: []report.Code{report.KubeletCheckpointInvalid}, Find: checkpointInvalid},
-	{Codes: []report.Code{report.KubeletConfigInvalid}, Find: kubeletConfigInvalid},
-})
+var StartRules []check.Rule[*facts.Node]
 
 // CoreRules report CPUs that the kubelet assigns twice.
-var CoreRules = check.Bind(nodeOf, []check.Rule[*nodeView]{
-	{Codes: []report.Code{report.UnevenCoreAverages}, Find: unevenCoreAverages},
-})
+var CoreRules []check.Rule[*facts.Node]
 
-// NodeRules are those that speak of a node.
-var NodeRules = slices.Concat(CoreRules, StartRules, check.Bind(nodeOf, []check.Rule[*nodeView]{
-	{Codes: []report.Code{report.ReservedSplitsCore}, Find: reservedSplitsCore},
-	{Codes: []report.Code{report.ReservedInSharedPool}, Find: nodeReservedInSharedPool},
-	{Codes: []report.Code{report.KubeletConfigInvalid}, Find: ignoredSetting},
-	{Codes: []report.Code{report.DevicesUnhealthy}, Find: devicesUnhealthy},
-}))
+// NodeRules are the rules about a node.
+var NodeRules []check.Rule[*facts.Node]
+
+// The functions with which a rule's file registers it.
+var (
+	podRule   = check.RegistryOf(podOf, &PodRules)
+	startRule = check.RegistryOf(nodeOf, &StartRules, &NodeRules)
+	coreRule  = check.RegistryOf(nodeOf, &CoreRules, &NodeRules)
+	nodeRule  = check.RegistryOf(nodeOf, &NodeRules)
+)

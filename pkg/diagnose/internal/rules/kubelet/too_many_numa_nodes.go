@@ -8,6 +8,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { startRule(tooManyNUMANodes, report.TooManyNUMANodes) }
+
 // tooManyNUMANodes speaks of a machine with more NUMA nodes than the Topology
 // Manager takes: 8, unless max-allowable-numa-nodes says more.
 func tooManyNUMANodes(n *nodeView) []report.Finding {

@@ -17,6 +17,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() {
+	podRule(podUnevenCores, report.UnevenCoreAverages)
+	coreRule(unevenCoreAverages, report.UnevenCoreAverages)
+}
+
 // unevenCoreAverages says that the kubelet's CPUs per core, an average rounded
 // down, is no core's true size on this machine. To 1.37 a core with as many free
 // threads as the average counts as free, and all its threads are taken, those of

@@ -13,6 +13,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() {
+	podRule(unusual(report.ContainerNotCreated, containerNotCreated), report.ContainerNotCreated)
+}
+
 var containerErrors = signatures.Load("container-creation")
 
 func containerNotCreated(c *facts.Pod, w Wait) report.Finding {

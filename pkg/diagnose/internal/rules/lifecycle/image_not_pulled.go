@@ -19,6 +19,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
+func init() { podRule(unusual(report.ImageNotPulled, imageNotPulled), report.ImageNotPulled) }
+
 var (
 	imagePullErrors = signatures.Load("image-pull")
 	imageDenials    = signatures.Load("image-denied")

@@ -16,6 +16,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() {
+	podRule(unusual(report.VolumeNotMounted, volumeNotMounted), report.VolumeNotMounted)
+	podRule(unusual(report.SandboxNotCreated, sandboxNotCreated), report.SandboxNotCreated)
+}
+
 // ofToken is how the volume is called that the API server gives each pod for its service account.
 var ofToken = regexp.MustCompile(`^(?:[a-z0-9.-]+-token-[a-z0-9]{5}|kube-api-access-[a-z0-9]{5})$`)
 

@@ -12,6 +12,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(unusual(report.PodUnschedulable, podUnschedulable), report.PodUnschedulable) }
+
 // waitsForNode quotes the scheduler.
 func waitsForNode(c *facts.Pod) []Wait {
 	for _, cond := range c.Object.Status.Conditions {

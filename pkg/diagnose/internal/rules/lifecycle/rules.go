@@ -6,15 +6,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// PodRules are those that speak of a pod.
-var PodRules = []check.Rule[*facts.Pod]{
-	{Codes: []report.Code{report.PodUnschedulable}, Find: unusual(report.PodUnschedulable, podUnschedulable)},
-	{Codes: []report.Code{report.ImageNotPulled}, Find: unusual(report.ImageNotPulled, imageNotPulled)},
-	{Codes: []report.Code{report.ContainerNotCreated}, Find: unusual(report.ContainerNotCreated, containerNotCreated)},
-	{Codes: []report.Code{report.VolumeNotMounted}, Find: unusual(report.VolumeNotMounted, volumeNotMounted)},
-	{Codes: []report.Code{report.InitContainerRuns}, Find: unusual(report.InitContainerRuns, initContainerRuns)},
-	{Codes: []report.Code{report.SandboxNotCreated}, Find: unusual(report.SandboxNotCreated, sandboxNotCreated)},
-}
+// PodRules are the rules about a pod.
+var PodRules []check.Rule[*facts.Pod]
+
+// podRule registers a rule, from its own file.
+var podRule = check.Registry(&PodRules)
 
 // unusual asks a rule about each wait of its code that is longer than a healthy pod's.
 func unusual(code report.Code, rule func(*facts.Pod, Wait) report.Finding) func(*facts.Pod) []report.Finding {

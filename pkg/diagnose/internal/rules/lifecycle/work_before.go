@@ -19,6 +19,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() {
+	podRule(unusual(report.InitContainerRuns, initContainerRuns), report.InitContainerRuns)
+}
+
 // waitsForInit is a pod of which an init container is still at its work.
 func waitsForInit(c *facts.Pod) []Wait {
 	for _, k := range c.Containers() {

@@ -331,7 +331,7 @@ func victimByLine(c *facts.Pod, k facts.Container) (report.Finding, bool) {
 	f.Headline = fmt.Sprintf("still running, but %s lost %s %s", likely, quoteName(kill.Task), where)
 	f.Because = []report.Evidence{kill.quote(why), c.PodField(k.Field("status")+".state.running.startedAt", check.UTC(k.Status.State.Running.StartedAt.Time), "start of the running container")}
 	if kill.Time.HasWall {
-		f.Figures = []report.Figure{{Name: "killed", Text: c.Clocks([]time.Time{kill.Time.Wall})}}
+		f.Figures = []report.Figure{{Kind: report.FigureKilled, Name: "killed", Text: c.Clocks([]time.Time{kill.Time.Wall})}}
 	}
 	f.Remedies = remedies
 	return f, true

@@ -8,6 +8,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(cgroupDriversDiffer, report.CgroupDriversDiffer) }
+
 // cgroupDriversDiffer speaks of containers outside of their pod's cgroup: the kubelet has the systemd driver and the runtime
 // cgroupfs, so that it takes the name of a systemd unit for a folder's. A container's own limits hold there; those of its pod,
 // the pod's weight and the limit of all pods bind nothing.

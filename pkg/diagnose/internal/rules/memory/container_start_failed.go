@@ -11,6 +11,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(containerStartFailed, report.ContainerStartFailed) }
+
 // containerStartFailed quotes the runtime about a container that it made and could not start,
 // for another reason than memory.
 func containerStartFailed(c *facts.Pod) []report.Finding {

@@ -15,6 +15,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(containerStartOOM, report.ContainerStartOOM) }
+
 // leastLimit is the least limit to propose.
 const leastLimit = 64 << 20
 

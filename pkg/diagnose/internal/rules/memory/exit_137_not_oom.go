@@ -18,6 +18,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(exit137NotOOM, report.Exit137NotOOM, report.SIGKILLUnexplained) }
+
 // sigkillCause is who sent SIGKILL, as far as the API tells.
 type sigkillCause struct {
 	reason   report.Reason

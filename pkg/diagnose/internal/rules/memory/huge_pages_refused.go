@@ -16,6 +16,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(hugePagesRefused, report.HugePagesRefused) }
+
 // hugePagesRefused speaks of huge pages that the pod's limit refused. A pod without a limit of them may have none: a program that
 // finds some free on the node can map them, for the limit is checked at the first touch, and that ends in SIGBUS.
 func hugePagesRefused(c *facts.Pod) []report.Finding {

@@ -12,6 +12,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() {
+	podRule(memoryFilesDifferFromSpec, report.MemoryFilesDifferFromSpec)
+	nodeRule(nodeMemoryFilesDiffer, report.MemoryFilesDifferFromSpec)
+}
+
 // memoryFilesDifferFromSpec compares the files of a pod and its containers with all that their resources can have made of them.
 func memoryFilesDifferFromSpec(c *facts.Pod) []report.Finding {
 	if !c.RulesExact || c.ConfigErr != nil {

@@ -16,6 +16,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() {
+	podRule(memoryFilledBy, report.MemoryFilledByAnon, report.MemoryFilledByTmpfs, report.MemoryFilledByPageCache, report.MemoryFilledByKernel)
+}
+
 // Shares of the whole from which a kind of memory counts as what filled it.
 const (
 	anonShare   = 0.5

@@ -14,6 +14,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(memoryHealthy, report.MemoryHealthy) }
+
 // memoryHealthy says what was checked of a pod's memory and the numbers that
 // show it well: no OOM at any level of the pod, none in its status, nothing
 // throttled by memory.high, and room left that the kernel need not make first.

@@ -8,6 +8,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(memoryHighHistoryOnly, report.MemoryHighHistoryOnly) }
+
 // memoryHighHistoryOnly speaks of groups that memory.high held back at some time, and does not now as far as the data show:
 // the counter alone tells no time. Where the file itself is wrong, that finding has the count.
 func memoryHighHistoryOnly(c *facts.Pod) []report.Finding {

@@ -15,6 +15,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(memoryHighDiffers, report.MemoryFilesDifferFromSpec) }
+
 // highOrigin is where a value of memory.high comes from, and what to do about it.
 type highOrigin struct {
 	because    []report.Evidence

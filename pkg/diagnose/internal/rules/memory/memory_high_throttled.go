@@ -12,6 +12,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(memoryHighThrottled, report.MemoryHighThrottled) }
+
 // memoryHighThrottled speaks of a group that memory.high holds back: every
 // allocation beyond it has to reclaim and to wait, and where nothing can be
 // reclaimed the group neither runs nor reaches memory.max, so that no OOM kill

@@ -12,6 +12,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(memoryNearLimit, report.MemoryNearLimit) }
+
 // memoryNearLimit reports a container or pod whose next growth is an OOM kill. A finding about a kill, memory.high or thrashing
 // says more, and replaces it.
 func memoryNearLimit(c *facts.Pod) []report.Finding {

@@ -13,6 +13,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(memoryReclaimThrash, report.MemoryReclaimThrash) }
+
 // memoryReclaimThrash speaks of a limit that is too small for the page cache
 // (or, with swap, for the heap) that the container works on: it is full again
 // and again, no OOM comes because there is always a page to take, and the pages

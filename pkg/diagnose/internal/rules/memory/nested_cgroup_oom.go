@@ -9,6 +9,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(nestedCgroupOOM, report.NestedCgroupOOM) }
+
 // nestedCgroupOOM speaks of groups that the application made inside its
 // container (systemd, a job runner) and that hit a limit of their own:
 // memory.events of the container counts those kills too, memory.events.local

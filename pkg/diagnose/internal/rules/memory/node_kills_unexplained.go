@@ -10,6 +10,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { nodeRule(nodeKillsUnexplained, report.OOMCauseUnproven) }
+
 // nodeKillsUnexplained speaks of a log with OOM kills of which none says what ran out: lines that a pager cut, and the
 // "Killed process" of kernels before 5.1, which stands apart from its reason.
 func nodeKillsUnexplained(n *facts.Node) []report.Finding {

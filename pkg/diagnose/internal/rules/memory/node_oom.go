@@ -21,6 +21,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() {
+	nodeRule(nodeOOM, report.NodeOOM, report.NodeAllocatableOOM, report.ServiceMemoryLimitOOM)
+}
+
 // nodeOOM speaks on the node's report of memory that ran out above the pods: of
 // the node as a whole, or at the limit of all pods, of a QoS class or of a service. A
 // kill of the kernel log counts only if it is this node's: its victim's pod is known

@@ -9,6 +9,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() {
+	podRule(podOOMNext, report.NodeOOMNext)
+	nodeRule(nodeOOMNext, report.NodeOOMNext)
+}
+
 // nodeOOMNext says whom the kernel would kill first if the node as a whole ran
 // out of memory now: the process with the highest badness (Linux, oom_badness),
 // computed from /proc. It is no prediction that this will happen, and not the

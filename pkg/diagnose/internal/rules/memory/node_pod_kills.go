@@ -14,6 +14,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { nodeRule(nodePodKills, report.PodsOOMKilled) }
+
 // limitKill is an OOM kill at a limit of a container or a pod, as the node's log or
 // node-problem-detector tells of it.
 type limitKill struct {

@@ -13,6 +13,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { nodeRule(nodeUserKills, report.SystemdOOMDKill) }
+
 // nodeUserKills speaks on the node's report of what programs that watch memory from outside the kernel killed there.
 // Nothing of it stands in the API.
 func nodeUserKills(n *facts.Node) []report.Finding {

@@ -52,7 +52,7 @@ func oomFigures(c *facts.Pod, v oomVerdict) []report.Figure {
 		out = append(out, report.Figure{Name: "swap", Text: check.Bytes(swapped) + " more was swapped out"})
 	}
 	if text := killTimes(c, v); text != "" {
-		out = append(out, report.Figure{Name: "killed", Text: text})
+		out = append(out, report.FigureKilled.Row(text))
 	}
 	if end := v.container.End(); v.earlier && end != nil {
 		text := fmt.Sprintf("the last run exited with code %d for an unrelated reason", end.ExitCode)

@@ -8,6 +8,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(oomGroupKill, report.OOMGroupKill) }
+
 // oomGroupKill says that memory.oom.group made all processes of a container
 // die together, and why oom_kill counts more than died.
 func oomGroupKill(c *facts.Pod) []report.Finding {

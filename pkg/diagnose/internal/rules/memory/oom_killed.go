@@ -15,6 +15,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() {
+	podRule(oomKilled, report.ContainerMemoryLimitOOM, report.PodMemoryLimitOOM, report.NodeAllocatableOOM, report.NodeOOM,
+		report.NUMAConstrainedOOM, report.InitContainerOOM, report.OOMCauseUnproven)
+}
+
 // oomLimit is the limit that an OOM kill met.
 type oomLimit int
 

@@ -13,6 +13,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(oomReasonStale, report.OOMReasonStale) }
+
 // oomReasonStale speaks of a status that says OOMKilled although the container
 // ended otherwise: the runtime keeps the reason of any OOM kill in the
 // container's life, of a child or of an exec'd probe too.

@@ -15,6 +15,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(oomScoreAdjDiffers, report.OOMScoreAdjDiffers) }
+
 // oomScoreAdjDiffers compares the oom_score_adj of a container's processes with
 // what the kubelet had it started with (kubelet qos.GetContainerOOMScoreAdjust).
 // A process may raise its own; lowering takes CAP_SYS_RESOURCE, and children

@@ -12,6 +12,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(oomVictimChild, report.OOMVictimChild) }
+
 // oomVictimChild speaks of containers that live on after an OOM kill in them:
 // memory.oom.group is off (kubelet before 1.28, or SingleProcessOOMKill), so
 // one process died alone. The container's status may show nothing at all: the

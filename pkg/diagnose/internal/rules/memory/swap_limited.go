@@ -10,6 +10,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(swapLimited, report.SwapLimited) }
+
 // swapLimited says how much swap a container may use on a node whose kubelet
 // gives some out (memorySwap.swapBehavior LimitedSwap): as large a part of the
 // node's swap as its memory request is of the node's memory (kubelet,

@@ -20,6 +20,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(systemdOOMDKill, report.SystemdOOMDKill) }
+
 // oomdKill is what systemd-oomd, or another program that watches memory from outside
 // the kernel, killed of this pod.
 type oomdKill struct {
@@ -151,7 +153,7 @@ func oomdFinding(c *facts.Pod, kill oomdKill) report.Finding {
 		f.CapCause(report.Proven) // the killer logged it
 	}
 	if kill.Time.HasWall {
-		f.Figures = append(f.Figures, report.Figure{Name: "killed", Text: c.Clocks([]time.Time{kill.Time.Wall})})
+		f.Figures = append(f.Figures, report.Figure{Kind: report.FigureKilled, Name: "killed", Text: c.Clocks([]time.Time{kill.Time.Wall})})
 	}
 	if kill.File == "kubelet.log" {
 		line.Source = "kubelet:log"

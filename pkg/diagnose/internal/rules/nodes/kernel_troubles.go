@@ -11,6 +11,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { nodeRule(nodeKernelMemory, report.NodeImpaired) }
+
 // kernelTroubles are lines of the kernel about memory that are no kills.
 var kernelTroubles = map[kernlog.NoteKind]struct {
 	reason        report.Reason

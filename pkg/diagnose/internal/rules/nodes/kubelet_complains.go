@@ -12,6 +12,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { nodeRule(kubeletComplains, report.NodeImpaired) }
+
 var (
 	kubeletWarnings = signatures.Load("kubelet-warnings")
 	loggedPod       = lazyregexp.New(`\bpod(?:="|: )([a-z0-9./-]{1,120})`)

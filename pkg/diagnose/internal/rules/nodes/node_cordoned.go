@@ -17,6 +17,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { nodeRule(nodeCordoned, report.NodeCordoned) }
+
 // cordoners are programs that cordon nodes, by the annotation, label or taint that they leave there while they are at it, and by the
 // values of it that say that they are not.
 var cordoners = []struct {

@@ -17,6 +17,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { nodeRule(nodeImpaired, report.NodeImpaired) }
+
 // uninitialized is the taint that a node has until the cloud's controller has set it up.
 const uninitialized = "node.cloudprovider.kubernetes.io/uninitialized"
 

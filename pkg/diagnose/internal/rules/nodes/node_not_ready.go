@@ -20,6 +20,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() {
+	nodeRule(nodeNotReady, report.NodeNotReady, report.KubeletCheckpointInvalid, report.ReservedMemoryMismatch, report.TooManyNUMANodes, report.KubeletConfigInvalid)
+}
+
 var (
 	startErrors      = signatures.Load("kubelet-start")
 	stateErrors      = signatures.Load("kubelet-state")

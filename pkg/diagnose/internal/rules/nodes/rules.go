@@ -7,7 +7,6 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
 // Node is a node with its kubelet, whose managers have their own reasons not to start.
@@ -27,11 +26,8 @@ func newNode(n *facts.Node) *Node {
 	return out
 }
 
-// NodeRules are those that speak of a node.
-var NodeRules = check.Bind(nodeOf, []check.Rule[*Node]{
-	{Codes: []report.Code{report.NodeNotReady, report.KubeletCheckpointInvalid, report.ReservedMemoryMismatch, report.TooManyNUMANodes, report.KubeletConfigInvalid}, Find: nodeNotReady},
-	{Codes: []report.Code{report.NodeImpaired}, Find: nodeImpaired},
-	{Codes: []report.Code{report.NodeImpaired}, Find: nodeKernelMemory},
-	{Codes: []report.Code{report.NodeImpaired}, Find: kubeletComplains},
-	{Codes: []report.Code{report.NodeCordoned}, Find: nodeCordoned},
-})
+// NodeRules are the rules about a node.
+var NodeRules []check.Rule[*facts.Node]
+
+// nodeRule registers a rule, from its own file.
+var nodeRule = check.RegistryOf(nodeOf, &NodeRules)

@@ -10,6 +10,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(evicted, report.EvictedNodePressure) }
+
 // evicted tells of a pod that its kubelet evicted and that is gone since, or made anew: what its status said of the cause went with it.
 func evicted(c *Pod) []report.Finding {
 	e, ok := c.History.Evicted(c.name)

@@ -14,6 +14,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() {
+	podRule(killedForMemory, report.ContainerMemoryLimitOOM, report.PodMemoryLimitOOM, report.OOMCauseUnproven, report.ContainerStartOOM)
+}
+
 const (
 	// full is the part of a limit from which on memory met it: the last pages are asked for at once.
 	full = 0.95

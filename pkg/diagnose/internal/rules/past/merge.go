@@ -91,7 +91,9 @@ func lacking(now, replacement report.Finding) []report.Figure {
 // withStrip puts the timelines of the history before other figures, as many as an answer has room for.
 func withStrip(history, others []report.Figure) []report.Figure {
 	strips := slices.DeleteFunc(slices.Clone(history), func(f report.Figure) bool { return f.Marks == "" })
-	others = slices.DeleteFunc(slices.Clone(others), func(f report.Figure) bool { return slices.Contains(strips, f) })
+	others = slices.DeleteFunc(slices.Clone(others), func(f report.Figure) bool {
+		return slices.Contains(strips, f) || len(strips) > 0 && f.Kind == report.FigureKilled // a timeline shows when
+	})
 	return append(strips, report.Figures(others).Top(report.MaxFigures-len(strips))...)
 }
 

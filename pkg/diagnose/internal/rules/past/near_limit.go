@@ -9,6 +9,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(nearMemoryLimit, report.MemoryNearLimit) }
+
 // nearMemoryLimit reports containers that came close to an OOM kill. A current reading or a kill says more, and takes precedence.
 func nearMemoryLimit(c *Pod) []report.Finding {
 	var out []report.Finding

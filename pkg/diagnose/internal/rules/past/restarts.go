@@ -10,6 +10,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(endedOtherwise, report.ContainerRestarted) }
+
 // endedOtherwise tells of containers that ended for another reason than memory, as far as it was told.
 func endedOtherwise(c *Pod) []report.Finding {
 	var out []report.Finding

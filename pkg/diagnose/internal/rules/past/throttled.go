@@ -16,6 +16,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(throttled, report.CPUQuotaThrottled, report.CPUQuotaBurstThrottled) }
+
 // spans is how long and how much something was the case.
 type spans struct {
 	lasted time.Duration

@@ -9,6 +9,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(waitedForCPU, report.CPUStarvedByWeight) }
+
 const (
 	// waits is the part of a time from which on waiting is worth telling, longWait how long it has to last in all.
 	waits    = 0.25

@@ -16,6 +16,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { nodeRule(nodeLimitReached, report.PIDsLimitReached) }
+
 // holdsNode says that a group above the pods is that of a container which the whole node runs in.
 func holdsNode(g cgroup.Group) bool {
 	_, _, isContainer := cgroup.ParseContainerDir(path.Base(g.Path))

@@ -16,6 +16,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(limitReached, report.PIDsLimitReached) }
+
 // limitReached speaks of forks that a pids.max refused, "Resource
 // temporarily unavailable": of the container (the runtime's, or systemd's
 // default for the units it makes), of the pod (podPidsLimit), of all pods, or of

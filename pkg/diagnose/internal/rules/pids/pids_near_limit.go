@@ -8,6 +8,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(nearLimit, report.PIDsNearLimit) }
+
 // nearShare is the share of a limit from which few processes and threads are left.
 const nearShare = 0.9
 

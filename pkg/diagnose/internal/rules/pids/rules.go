@@ -4,16 +4,16 @@ package pids
 import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// PodRules are those that speak of a pod.
-var PodRules = []check.Rule[*facts.Pod]{
-	{Codes: []report.Code{report.PIDsLimitReached}, Find: limitReached},
-	{Codes: []report.Code{report.PIDsNearLimit}, Find: nearLimit},
-}
+// PodRules are the rules about a pod.
+var PodRules []check.Rule[*facts.Pod]
 
-// NodeRules are those that speak of a node.
-var NodeRules = []check.Rule[*facts.Node]{
-	{Codes: []report.Code{report.PIDsLimitReached}, Find: nodeLimitReached},
-}
+// NodeRules are the rules about a node.
+var NodeRules []check.Rule[*facts.Node]
+
+// The functions with which a rule's file registers it.
+var (
+	podRule  = check.Registry(&PodRules)
+	nodeRule = check.Registry(&NodeRules)
+)

@@ -13,6 +13,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() {
+	podRule(podCPUSetDrift, report.CPUSetDrift, report.ClaimedCPUsShared)
+	nodeRule(nodeCPUSetDrift, report.CPUSetDrift, report.ClaimedCPUsShared)
+}
+
 // podCPUSetDrift compares each container's cpuset with what its allocator promised.
 func podCPUSetDrift(c *podView) []report.Finding {
 	var out []report.Finding

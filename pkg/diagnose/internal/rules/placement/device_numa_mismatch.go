@@ -14,6 +14,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() {
+	podRule(forAnyAllocator(deviceNUMAMismatch, "CPUs on the NUMA node of its devices", "allocate near the devices"), report.DeviceNUMAMismatch)
+}
+
 // deviceNUMAMismatch says that a container's device is on another NUMA node
 // than its CPUs.
 func deviceNUMAMismatch(c *podView) []report.Finding {

@@ -16,6 +16,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(exclusiveCPUs, report.ExclusiveCPUs) }
+
 // exclusiveCPUs says which CPUs a container owns by the CPU Manager's
 // checkpoint, how they lie on the machine, and where its memory is booked.
 func exclusiveCPUs(c *podView) []report.Finding {

@@ -9,6 +9,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() {
+	podRule(podInitHolds, report.InitContainerHoldsCPUs)
+	nodeRule(nodeInitHolds, report.InitContainerHoldsCPUs)
+}
+
 // podInitHolds says that CPUs stay booked for an init container that is done,
 // because no later container of the pod took them over: the kubelet frees them
 // with the pod (policy_static.go, updateCPUsToReuse). A pod that was refused is

@@ -8,6 +8,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(isolatedCPUsInSet, report.IsolatedCPUsInSet) }
+
 // isolatedCPUsInSet says that a container's CPUs are isolated by the kernel's
 // isolcpus: the scheduler does not move threads between them, all stay where
 // they started. The kubelet does not look at isolcpus.

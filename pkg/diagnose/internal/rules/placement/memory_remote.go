@@ -17,6 +17,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() {
+	podRule(forAnyAllocator(memoryRemote, "CPUs and memory on one NUMA node", "allocate local memory"), report.MemoryRemote)
+}
+
 // Pages elsewhere matter from a tenth of the container's anonymous memory and
 // 16 MiB on. Below that they are what a program's libraries and start leave:
 // page cache and shared pages stay where who read them first ran, and the few

@@ -16,6 +16,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() {
+	podRule(forAnyAllocator(numaSplit, "CPUs on one NUMA node", "allocate one NUMA node"), report.NUMASplit)
+	podRule(numaAligned, report.NUMAAligned)
+}
+
 // mostFigures is what an answer takes.
 const mostFigures = 4
 

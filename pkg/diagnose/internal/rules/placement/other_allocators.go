@@ -14,6 +14,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(claimNotAllocated, report.SandboxNotCreated) }
+
 // Reasons of cpuset-drift where the kubelet is not the only allocator.
 const (
 	twoAllocators    report.Reason = "TwoAllocators"

@@ -13,6 +13,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { nodeRule(nodeDiffers, report.PlacementDiffers) }
+
 // nodeReplayed sums up the replay of all pods that hold CPUs or memory.
 func nodeReplayed(n *nodeView) []report.Finding {
 	e, err := n.recordedReplay()

@@ -15,6 +15,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() {
+	podRule(podReplayed, report.PlacementReplayed, report.PlacementNeedsGonePods, report.PlacementDiffers)
+}
+
 // podReplayed compares what the kubelet recorded for the pod with what its
 // rules give at the pod's place in the order of admission. The state of that
 // moment is not recorded, so that only the present pods are sure.

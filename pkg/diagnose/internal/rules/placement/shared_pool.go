@@ -16,6 +16,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() {
+	podRule(sharedPool, report.SharedNotGuaranteed, report.SharedFractionalCPU, report.SharedNoLimit, report.SharedPodLevel, report.SharedPolicyNone)
+	podRule(sidecarBreaksGuaranteed, report.SidecarBreaksGuaranteed)
+}
+
 // sharedPool says why a container has no CPUs of its own: the first condition
 // of the CPU Manager's static policy that fails (kubelet, guaranteedCPUs).
 func sharedPool(c *podView) []report.Finding {

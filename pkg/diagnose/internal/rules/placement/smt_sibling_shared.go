@@ -11,6 +11,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() {
+	podRule(forAnyAllocator(smtSiblingShared, "whole cores", "allocate whole cores"), report.SMTSiblingShared)
+}
+
 // smtSiblingShared says that a core of which a container owns a thread has
 // another thread on which others may run: they share its execution units.
 func smtSiblingShared(c *podView) []report.Finding {

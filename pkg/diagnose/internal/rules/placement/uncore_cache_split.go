@@ -11,6 +11,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() {
+	podRule(forAnyAllocator(uncoreCacheSplit, "CPUs that share one cache", "allocate one cache"), report.UncoreCacheSplit)
+}
+
 const preferUncore = "prefer-align-cpus-by-uncorecache"
 
 // uncoreCacheSplit says that a container's own CPUs lie under more last level

@@ -16,6 +16,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(crashLoopBackOff, report.CrashLoopBackOff) }
+
 // crashLoopBackOff says when the kubelet starts a container again and by which
 // rule: the delay that its message names, else the one that the number of
 // restarts gives; both count from the container's last end (kubelet 1.34 to 1.38,

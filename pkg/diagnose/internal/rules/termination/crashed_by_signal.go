@@ -15,6 +15,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(crashedBySignal, report.CrashedBySignal) }
+
 // crashes are the signals that a program brings on itself: what each means, and where to look.
 var crashes = map[int32]struct{ means, fix string }{
 	132: {"the program used an instruction that the CPU does not support",

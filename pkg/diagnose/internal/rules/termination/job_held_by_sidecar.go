@@ -13,6 +13,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(jobHeldBySidecar, report.JobHeldBySidecar) }
+
 // helpers are containers that serve the others of a pod and do not end by themselves, by their names and images.
 var helpers = regexp.MustCompile(`(?i)istio-proxy|proxyv2|linkerd-proxy|envoy|cloud-?sql|gce-proxy|vault-agent|fluent-?(?:bit|d)|filebeat|promtail|datadog|otel|opentelemetry|jaeger-agent|kuma-sidecar|consul-dataplane|daprd|\bdind\b`)
 

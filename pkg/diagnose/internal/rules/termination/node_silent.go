@@ -16,6 +16,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
+func init() { podRule(nodeSilent, report.NodeNotReady) }
+
 // nodeSilent speaks of a pod whose node does not answer: what its status says is as old as the kubelet's last word. Where the kubelet
 // answers and the node is not ready, only pods that are well in themselves, or that it has not begun with, have that as their cause.
 func nodeSilent(c *facts.Pod) []report.Finding {

@@ -14,6 +14,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(podDisrupted, report.PodDisrupted) }
+
 // disruptions are who ends a pod from outside of its node, by the reason of its condition
 // DisruptionTarget.
 var disruptions = map[string]struct{ headline, fix string }{

@@ -23,6 +23,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
+func init() { podRule(podNotGone, report.PodNotGone) }
+
 // podNotGone speaks of a pod that was deleted and is there after its grace period: deletionTimestamp is when that ends.
 func podNotGone(c *facts.Pod) []report.Finding {
 	const takes = time.Minute // for the kubelet to clean up after the last container

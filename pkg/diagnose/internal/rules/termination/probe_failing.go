@@ -15,6 +15,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(probeFailing, report.ProbeFailing) }
+
 const (
 	// settling is how long a container may take to pass its probes before that is worth telling.
 	settling = time.Minute

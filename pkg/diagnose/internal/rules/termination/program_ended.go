@@ -13,6 +13,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(programEnded, report.ProgramEnded) }
+
 // programEnded speaks of a container whose program ended with an exit code of its own: of one that is not started again or not
 // yet, and of one that runs and keeps ending. A restart or two are usual while what it needs is not there yet.
 func programEnded(c *facts.Pod) []report.Finding {

@@ -17,6 +17,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(programLackedMemory, report.ProgramLackedMemory) }
+
 // programLackedMemory reports programs that say in their log or termination message that memory or threads ran out, although the
 // kernel killed nothing.
 func programLackedMemory(c *facts.Pod) []report.Finding {

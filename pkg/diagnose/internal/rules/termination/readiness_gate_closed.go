@@ -11,6 +11,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(readinessGateClosed, report.ReadinessGateClosed) }
+
 // readinessGateClosed speaks of a pod whose containers are ready, and that waits for a condition which a controller outside has to set.
 func readinessGateClosed(c *facts.Pod) []report.Finding {
 	conditions := map[corev1.PodConditionType]corev1.PodCondition{}

@@ -13,6 +13,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(restartedByProbe, report.RestartedByProbe) }
+
 // restartedByProbe speaks of a container that the kubelet told to stop because its liveness
 // or startup probe failed, and that did stop: the exit code is then the program's own, 0 or
 // 143 for example. One that had to be killed is exit-137-not-oom.

@@ -4,10 +4,10 @@ package units
 import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// PodRules are those that speak of a pod.
-var PodRules = []check.Rule[*facts.Pod]{
-	{Codes: []report.Code{report.UnitMistake}, Find: unitMistake},
-}
+// PodRules are the rules about a pod.
+var PodRules []check.Rule[*facts.Pod]
+
+// podRule registers a rule, from its own file.
+var podRule = check.Registry(&PodRules)

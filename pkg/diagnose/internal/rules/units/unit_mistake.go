@@ -15,6 +15,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+func init() { podRule(unitMistake, report.UnitMistake) }
+
 // unitMistake speaks of quantities whose unit is probably not the one meant.
 // Any quantity may be meant as it stands, so it needs a sign beside the suffix:
 // an amount that nothing can run in (512m of memory is half a byte), a second
