@@ -61,6 +61,14 @@ func TestFixChecksFailAPolicyThatRejectsThePod(t *testing.T) {
 	}
 }
 
+// That the smaller pod is admitted does not show that its application survives.
+func TestFixChecksDoNotPromoteALowerLimit(t *testing.T) {
+	f := leadingFinding(t, "202-memory-booked-on-a-far-node/bundle", "bank", "cache")
+	if first := f.Remedies[0]; f.Reason != facts.ExceedsNUMANode || len(first.Edits) > 0 {
+		t.Errorf("reason %s, first remedy %+v", f.Reason, first)
+	}
+}
+
 func TestFixChecksTellNeverFromNotNow(t *testing.T) {
 	for _, c := range []struct {
 		bundle, namespace, pod string

@@ -56,6 +56,12 @@ func (c *Pod) Recreate(container, summary string, requests, limits corev1.Resour
 	return intent{pod: c, want: c.containerChange(container, requests, limits), summary: summary, newPod: true}.remedy()
 }
 
+// Shrink is Recreate with lower requests and limits for a pod that runs well. No check shows that its application works with
+// less, so the remedy never counts as checked, and keeps the place that its rule gives it.
+func (c *Pod) Shrink(container, summary string, amounts corev1.ResourceList) report.Remedy {
+	return intent{pod: c, want: c.containerChange(container, amounts, amounts), summary: summary, newPod: true, shrinks: true}.remedy()
+}
+
 // Restart recreates the pod unchanged, together with the others of its workload where a rollout does that.
 func (c *Pod) Restart(summary string) report.Remedy {
 	return intent{pod: c, summary: summary, newPod: true, allReplicas: true}.remedy()
@@ -123,8 +129,8 @@ type intent struct {
 	summary string
 	short   string // the fix in a few words, if any
 	// newPod rules out an in-place resize, and noCopy a second pod beside a bare one.
-	newPod, noCopy bool
-	allReplicas    bool
+	newPod, noCopy       bool
+	allReplicas, shrinks bool
 	// ownRequest: the request must be written in the template, so that it does not default to the new limit.
 	ownRequest bool
 	// policies replace those of the namespace, for a fix that edits them too.

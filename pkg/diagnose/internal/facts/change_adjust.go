@@ -98,6 +98,9 @@ func (v verdict) recorded(r report.Remedy) report.Remedy {
 // that it simulated on this node stays one, whatever else could not be checked.
 func (v verdict) outcome(byRule *report.Check) *report.Check {
 	out := *cmp.Or(v.unchecked, &report.Check{Outcome: report.Admissible})
+	if v.intent.shrinks {
+		out = *notChecked(report.NotSimulated, "Whether the application works with less is not known.")
+	}
 	out.Passed = v.passed
 	if byRule != nil && byRule.Outcome == report.Clears && v.unplaced == nil && !v.notReplayed {
 		out.Outcome = report.Clears

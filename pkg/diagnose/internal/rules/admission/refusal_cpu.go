@@ -102,6 +102,7 @@ func (n *nodeView) cpusExhausted(a *admissionReplay, container string, subject r
 // are as many as the pod lacked.
 func (n *nodeView) heldForInit(f *report.Finding, lacking int) {
 	holds := n.managers.InitHolds()
+	slices.SortStableFunc(holds, func(a, b managers.InitHold) int { return cmp.Compare(b.CPUs.Size(), a.CPUs.Size()) })
 	var texts []string
 	for _, h := range holds {
 		lacking -= h.CPUs.Size()

@@ -81,7 +81,7 @@ func (c *podView) fitRefused() []report.Finding {
 
 	f.Remedies = []report.Remedy{c.elsewhere(makeRoom)}
 	if short, ok := ReadShortage(s.Message); ok && short.Capacity > 0 && short.Requested > short.Capacity {
-		f.Reason, f.ShortFix, f.Remedies = facts.ExceedsAllocatable, largerMachine, []report.Remedy{onLargerNode(c.Pod)}
+		f.Reason, f.ShortFix, f.Remedies = facts.ExceedsAllocatable, neverFitsShort, []report.Remedy{onLargerNode(c.Pod)}
 	}
 	if s.Reason == "OutOfpods" {
 		f.Remedies[0].Summary += " Or raise maxPods on this node."

@@ -17,7 +17,7 @@ var neverReasons = map[report.Code]report.Reason{
 	report.MemoryExhausted:         facts.ExceedsAllocatable,
 }
 
-const largerMachine = "use a larger machine type"
+const neverFitsShort = "resize the pod or the node"
 
 // rejectedWhenEmpty reports whether the managers reject the pod even if the node runs only its daemons.
 func (a *admissionReplay) rejectedWhenEmpty(n *nodeView) bool {
@@ -38,7 +38,7 @@ func (a *admissionReplay) markNeverFits(f *report.Finding) bool {
 	if !aboutRoom || f.Reason != managerReasons[f.Code] {
 		return false
 	}
-	f.Reason, f.ShortFix = reason, largerMachine
+	f.Reason, f.ShortFix = reason, neverFitsShort
 	f.Summary += " The node would reject the pod even if it ran only its DaemonSet and static pods."
 	if !a.assumesEmptyNode() { // otherwise the figures show an empty node, and say so
 		f.Figures = append(report.Figures(f.Figures).Top(mostFigures-1), report.Figure{Name: "note", Text: "the node rejects the pod even when empty"})

@@ -175,8 +175,7 @@ func (c *podView) fewerCPUs(k managers.Pinned, most int) []report.Remedy {
 		return []report.Remedy{{Summary: "Reserve fewer CPUs. No NUMA node has an unreserved CPU."}}
 	}
 	cpus := corev1.ResourceList{corev1.ResourceCPU: *resource.NewQuantity(int64(most), resource.DecimalSI)}
-	fewer := c.Recreate(k.Name, summary, cpus, cpus)
-	fewer.Short = "request fewer CPUs"
+	fewer := c.Shrink(k.Name, summary, cpus)
 	fewer.Warn(report.CautionSideEffect, "Fewer CPUs can cost more than remote memory does. A machine type with larger NUMA nodes avoids both.")
 	return []report.Remedy{c.largerNode(check.Plural(k.CPUs.Size(), "CPU")), fewer}
 }
