@@ -12,6 +12,9 @@ import (
 	"strings"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/utils/ptr"
+
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/collect/nodepod"
 	"github.com/noderes/kubectl-noderes/pkg/collect/reader"
@@ -41,21 +44,44 @@ var errNoGroups = errors.New("the node's cgroups are not visible")
 // nodeTree is one node's part of the snapshot, as it is filled.
 type nodeTree struct {
 	*collector
+	node string
 	base string
 	more string          // may read what could not be read
 	here map[string]bool // what is there, or was and could not be read
 }
 
 func (c *collector) treeOf(node string, o NodePods) nodeTree {
-	return nodeTree{c, "nodes/" + node + "/", o.more(), map[string]bool{}}
+	return nodeTree{c, node, "nodes/" + node + "/", o.more(), map[string]bool{}}
 }
 
-// more names what may read a file that could not be read.
+// more names what may read a file that could not be read; "" if this run has tried it all.
 func (o NodePods) more() string {
-	if o.Via != (nodepod.Via{}) {
+	switch {
+	case o.Via != (nodepod.Via{}):
 		return "; run without --via to read it with a debug pod"
+	case o.Privileged:
+		return ""
 	}
 	return "; --privileged may read it"
+}
+
+// denied is the gap of a file that the node refused to show. It is Forbidden only if another run may read the file.
+func (t nodeTree) denied(f reader.Failure) (reason, detail string) {
+	switch {
+	case f.Path == reader.KernelLog && t.inUserNamespace(t.node):
+		return snapshot.ReasonUnreadable, f.Message + "; no pod can read the kernel log on a node that runs in a user namespace"
+	case t.more == "":
+		return snapshot.ReasonUnreadable, f.Message + ", even in a privileged pod"
+	}
+	return snapshot.ReasonForbidden, f.Message + t.more
+}
+
+// inUserNamespace reports whether a node is rootless. Capabilities in such a namespace do not count for the kernel log.
+func (c *collector) inUserNamespace(name string) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	var node corev1.Node
+	return json.Unmarshal(c.lists["nodes"]["/"+name].object, &node) == nil && ptr.Deref(node.Status.NodeInfo.RunningInUserNamespace, false)
 }
 
 func (t nodeTree) missing(name, reason, detail string) {
@@ -89,7 +115,7 @@ func (t nodeTree) failures(all []reader.Failure, at func(reader.Failure) string)
 			reason = snapshot.ReasonTooLarge
 		}
 		if strings.HasSuffix(detail, "denied") || strings.HasSuffix(detail, "not permitted") {
-			reason, detail = snapshot.ReasonForbidden, detail+t.more
+			reason, detail = t.denied(f)
 		}
 		t.missing(at(f), reason, detail)
 		t.here[at(f)] = true

@@ -300,7 +300,7 @@ func (p *nodePods) running(ctx context.Context, pod *corev1.Pod, kubelet nodepod
 				return nil, lost
 			}
 			if why == "" {
-				why = "the node did not start the pod in time; see --timeout"
+				why = nodepod.Late(p.Options)
 			}
 			return nil, fmt.Errorf("%s: %w", why, ctx.Err())
 		}

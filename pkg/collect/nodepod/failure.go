@@ -93,9 +93,19 @@ func Waits(o Options, pod *corev1.Pod, events []corev1.Event) (reason string, fi
 		switch e.Reason {
 		case "FailedMount", "FailedCreatePodSandBox", "FailedScheduling", "NetworkNotReady", "FailedCreatePodContainer":
 			return fmt.Sprintf("the node cannot start the pod (%s: %s)", e.Reason, short(e.Message)), lasts(e)
+		case "Pulling": // without a route to the registry the kubelet reports an error only after minutes
+			return fmt.Sprintf("the node is still pulling the image %s; if it cannot reach that registry, set a mirror with --node-pod-image "+
+				"or NODERES_NODE_POD_IMAGE, otherwise raise --timeout", o.Image), false
+		case "Pulled":
+			return "the node has the image but has not started the container yet; see --timeout", false
 		}
 	}
 	return "", false
+}
+
+// Late explains a pod that did not run in time and gave no reason, as when its events cannot be listed.
+func Late(o Options) string {
+	return fmt.Sprintf("the node did not start the pod in time; see --timeout, or --node-pod-image if the node cannot pull %s", o.Image)
 }
 
 // lasts reports whether the kubelet's next attempt will fail too: it has failed again, the node has no network, or lacks a directory.

@@ -5,6 +5,7 @@ package nodepod
 
 import (
 	"cmp"
+	"maps"
 	"path"
 	"slices"
 	"strconv"
@@ -110,6 +111,22 @@ func (k Kubelet) mounts() []mount {
 	return all
 }
 
+// These opt out of the injectors that a whole namespace can turn on. A sidecar would delay the pod, need room on the node and
+// images of its own, and an injected agent could reach the node's files.
+var (
+	noSidecarLabels = map[string]string{
+		"sidecar.istio.io/inject":         "false",
+		"istio.io/dataplane-mode":         "none",
+		"kuma.io/sidecar-injection":       "disabled",
+		"admission.datadoghq.com/enabled": "false",
+	}
+	noSidecarAnnotations = map[string]string{
+		"linkerd.io/inject":                   "disabled",
+		"consul.hashicorp.com/connect-inject": "false",
+		"sidecar.opentelemetry.io/inject":     "false",
+	}
+)
+
 // Pod is the node pod of a run. It sleeps until its reader is started in it, and
 // for no longer than it may live.
 func Pod(o Options, r Run) *corev1.Pod {
@@ -139,6 +156,8 @@ func Pod(o Options, r Run) *corev1.Pod {
 			},
 		},
 	}
+	maps.Copy(pod.Labels, noSidecarLabels)
+	maps.Copy(pod.Annotations, noSidecarAnnotations)
 	if o.PullSecret != "" {
 		pod.Spec.ImagePullSecrets = []corev1.LocalObjectReference{{Name: o.PullSecret}}
 	}

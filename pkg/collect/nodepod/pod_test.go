@@ -171,6 +171,8 @@ func TestWaits(t *testing.T) {
 		{waiting("ContainerCreating"), event("FailedCreatePodSandBox", "no network"), "cannot start the pod (FailedCreatePodSandBox: no network)", false},
 		{waiting("ContainerCreating"), []corev1.Event{{Reason: "FailedCreatePodSandBox", Message: "no IP", Count: 2}}, "no IP", true},
 		{waiting("ContainerCreating"), event("NetworkNotReady", "cni plugin not initialized"), "NetworkNotReady", true},
+		{waiting("ContainerCreating"), event("Pulling", "x"), "still pulling the image " + DefaultImage + "; if it cannot reach that registry, set a mirror with --node-pod-image", false},
+		{waiting("ContainerCreating"), append(event("Pulling", "x"), event("Pulled", "x")...), "has the image", false},
 		{waiting("ContainerCreating"), event("Scheduled", "x"), "", false},
 	} {
 		got, final := Waits(plain, c.pod, c.events)

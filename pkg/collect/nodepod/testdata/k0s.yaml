@@ -2,12 +2,19 @@ apiVersion: v1
 kind: Pod
 metadata:
   annotations:
+    consul.hashicorp.com/connect-inject: "false"
+    linkerd.io/inject: disabled
     noderes.dev/purpose: reads files of its node for kubectl noderes, and may be deleted
       at any time
+    sidecar.opentelemetry.io/inject: "false"
   labels:
+    admission.datadoghq.com/enabled: "false"
     app.kubernetes.io/component: node-pod
     app.kubernetes.io/managed-by: kubectl-noderes
+    istio.io/dataplane-mode: none
+    kuma.io/sidecar-injection: disabled
     noderes.dev/run-id: abcd1234
+    sidecar.istio.io/inject: "false"
   name: noderes-worker-1-abcd1234
   namespace: default
 spec:
