@@ -15,11 +15,12 @@ const (
 	maxPrefix = 3
 
 	// Node files are held in memory. These leave room for the lists within a snapshot's limits.
-	maxNodeFiles = 150_000
-	maxNodeBytes = 384 << 20
-	maxLogBytes  = 4 << 20 // the end of each log
-	maxLogHosts  = 32
-	maxSysinfos  = 256 // archives within a must-gather, of 64 MiB each
+	maxNodeFiles    = 150_000
+	maxNodeBytes    = 384 << 20
+	maxLogBytes     = 4 << 20 // the end of each log
+	maxLogHosts     = 32
+	maxJournalBytes = 1 << 30 // of a compressed log, unpacked
+	maxSysinfos     = 256     // archives within a must-gather, of 64 MiB each
 
 	maxDescribeBytes = 32 << 20
 	maxWarnings      = 5

@@ -3,6 +3,7 @@ package dump
 import (
 	"bufio"
 	"bytes"
+	"compress/gzip"
 	"errors"
 	"fmt"
 	"io"
@@ -12,6 +13,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
 var mustGather = layout{
@@ -28,6 +31,10 @@ var mustGather = layout{
 		{pattern: "namespaces/*/pods/*/*.yaml", wants: func(parts []string) bool { return stem(parts[4]) == parts[3] }, read: objectsOf("Pod")},
 		{pattern: "host_service_logs/*/kubelet_service.log", read: readJournals},
 		{pattern: "nodes/*/sysinfo.tgz", read: readSysinfo},
+		{pattern: "nodes/*/dmesg", read: readDmesg, common: true},
+		{pattern: "nodes/*/lscpu", read: nodeFile("lscpu.txt"), common: true},
+		{pattern: "nodes/*/podresources.json", read: nodeFile("podresources.json"), common: true},
+		{pattern: "nodes/*/*_logs_kubelet.gz", read: readNodeJournal},
 		{pattern: "timestamp", read: hold, common: true},
 	},
 	finish: finishMustGather,
@@ -39,12 +46,15 @@ const journalPrefix = "/journal/"
 
 func finishMustGather(r *reading) {
 	r.someNamespaces()
+	hasLog := map[string]bool{} // a control plane node has its kubelet log in two places
 	for _, name := range r.heldPaths() {
 		if host, ok := strings.CutPrefix(name, journalPrefix); ok {
-			if node := r.nodeOfHost(host); node != "" {
-				r.addLog(node, "kubelet.log", r.held[name], r.cut[name])
-			} else {
+			switch node := r.nodeOfHost(host); {
+			case node == "":
 				r.warn("the kubelet log of host "+host, errors.New("no node has that name"))
+			case !hasLog[node]:
+				hasLog[node] = true
+				r.addLog(node, "kubelet.log", r.held[name], r.cut[name])
 			}
 		} else if path.Base(name) == "timestamp" {
 			r.takenAt(lastTimestamp(r.held[name]), "its timestamp file")
@@ -98,6 +108,52 @@ func readJournals(r *reading, f file) error {
 		}
 	}
 	return nil
+}
+
+// readNodeJournal reads the compressed kubelet log in a node's own folder.
+func readNodeJournal(r *reading, f file) error {
+	name := journalPrefix + f.parts[1]
+	if _, held := r.held[name]; !held && len(r.cut) >= maxLogHosts {
+		return skipError{fmt.Errorf("more than %d hosts", maxLogHosts)}
+	}
+	in, err := gzip.NewReader(f)
+	if err != nil {
+		return skipError{damaged(err)}
+	}
+	var end tail
+	if _, err := io.Copy(&end, &metered{r: in, left: maxJournalBytes}); errors.Is(err, errTooManyBytes) {
+		return skipError{fmt.Errorf("more than %d MiB when unpacked", maxJournalBytes>>20)}
+	} else if err != nil { // without its end the log would describe an earlier state
+		return skipError{damaged(err)}
+	}
+	if len(end.data) == 0 {
+		return skipError{errors.New("it is empty")}
+	}
+	return r.holdTail(name, &end)
+}
+
+func readDmesg(r *reading, f file) error {
+	var end tail
+	if _, err := io.Copy(&end, f); err != nil {
+		return err
+	}
+	data, cut := end.lines()
+	err := r.spend(len(data))
+	if err == nil {
+		r.addLog(f.parts[1], "kernel.log", data, cut)
+	}
+	return err
+}
+
+// nodeFile is the rule for a file in a node's folder that has this name in a bundle.
+func nodeFile(name string) func(*reading, file) error {
+	return func(r *reading, f file) error {
+		data, err := r.content(f, snapshot.MaxFileBytes)
+		if err == nil {
+			r.addNodeFile(f.parts[1], name, data)
+		}
+		return err
+	}
 }
 
 // readSysinfo takes a node's sys/ and proc/ whole or not at all: a part would be another machine.

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"errors"
 	"path"
+	"slices"
 	"strings"
 	"time"
 
@@ -17,6 +18,7 @@ var sosreport = layout{
 		{pattern: "sos_commands/kubernetes/**", wants: func(parts []string) bool { return sosKind(parts) != "" }, read: readSosList},
 		{pattern: "sos_commands/kubernetes/**", wants: isSosDescription, read: hold},
 		{pattern: "sos_commands/kubernetes/journalctl_*_kubelet", read: holdLog},
+		{pattern: "sos_commands/openshift/journalctl_*_kubelet", read: holdLog},
 		{pattern: "sos_commands/kernel/dmesg", read: holdLog},
 		{pattern: "sos_commands/processor/lscpu_-ae", read: hold},
 		{pattern: "sos_commands/date/date", read: hold},
@@ -25,11 +27,18 @@ var sosreport = layout{
 		{pattern: "proc/sys/kernel/hostname", read: hold, common: true},
 		{pattern: "proc/**", wants: isHostFile, read: hold, common: true},
 		{pattern: "sys/**", wants: isHostFile, read: hold, common: true},
+		{pattern: "var/lib/kubelet/*", wants: isHostFile, read: hold, common: true},
 	},
 	finish: finishSosreport,
 }
 
-func isHostFile(parts []string) bool { return isNodeFile(path.Join(parts...)) }
+func isHostFile(parts []string) bool {
+	name := path.Join(parts...)
+	return isNodeFile(name) || slices.Contains(kubeletFiles, name)
+}
+
+// kubeletFiles are all that is opened of the kubelet's directory, which also holds Secrets and its kubeconfig.
+var kubeletFiles = []string{"var/lib/kubelet/cpu_manager_state", "var/lib/kubelet/memory_manager_state", "var/lib/kubelet/config.yaml"}
 
 // sosKind is the kind in a file that is named after its command, such as kubectl_get_-o_json_--namespace_shop_pods.
 func sosKind(parts []string) string {
@@ -104,13 +113,13 @@ func finishSosreport(r *reading) {
 // sosNodeFile is the name in a bundle of one of the host's files.
 func sosNodeFile(name string) string {
 	switch {
-	case isNodeFile(name):
+	case isNodeFile(name), slices.Contains(kubeletFiles, name):
 		return "root/" + name
 	case name == "sos_commands/kernel/dmesg":
 		return "kernel.log"
 	case name == "sos_commands/processor/lscpu_-ae":
 		return "lscpu.txt"
-	case strings.HasPrefix(name, "sos_commands/kubernetes/journalctl_"):
+	case strings.HasPrefix(name, "sos_commands/") && strings.HasPrefix(path.Base(name), "journalctl_"):
 		return "kubelet.log"
 	}
 	return ""
