@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/mask"
 )
 
 //go:embed allowlist.txt
@@ -147,7 +149,7 @@ func filter(name string, value any, parent map[string]any, program *settings) an
 	case name == "":
 		return value
 	case name == "mask" && isText:
-		return mask(text)
+		return mask.Text(text)
 	case name == "stock" && isText:
 		reason, _ := parent["reason"].(string)
 		kind, _ := parent["type"].(string)
@@ -173,7 +175,7 @@ func redactAnnotations(value any) any {
 	annotations, _ := value.(map[string]any)
 	for key, v := range annotations {
 		if text, ok := v.(string); ok && allowed().annotations.has(key) {
-			annotations[key] = mask(text)
+			annotations[key] = mask.Text(text)
 		} else {
 			delete(annotations, key)
 		}
@@ -189,5 +191,5 @@ func stockMessage(message, reason, conditionType string) string {
 	if message == "" || !allowed().stock.has(reason) && !allowed().stock.has(conditionType) {
 		return ""
 	}
-	return mask(message)
+	return mask.Text(message)
 }

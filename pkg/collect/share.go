@@ -13,6 +13,8 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/collect/reader"
 	"github.com/noderes/kubectl-noderes/pkg/internal/deviceplugin"
+	"github.com/noderes/kubectl-noderes/pkg/internal/intake"
+	"github.com/noderes/kubectl-noderes/pkg/internal/mask"
 	"github.com/noderes/kubectl-noderes/pkg/internal/program"
 	"github.com/noderes/kubectl-noderes/pkg/kubeletstats"
 	"github.com/noderes/kubectl-noderes/pkg/manifest"
@@ -41,7 +43,7 @@ func WriteRedactedFor(w io.Writer, s *snapshot.Snapshot, asked func(namespace st
 			_, file, _ := strings.Cut(rest, "/")
 			return redactNodeFile(file, data)
 		case name == "bundle.json", name == "gaps.json":
-			return data
+			return intake.Mask(data)
 		}
 		return nil
 	})
@@ -55,7 +57,7 @@ func redactClusterFile(name string, data []byte, asked func(string) bool) []byte
 	case strings.HasPrefix(name, program.LogsFolder+"/"):
 		return redactLog(name, data, asked)
 	case name == statusFile:
-		return maskLog(data)
+		return mask.Log(data)
 	}
 	resource := strings.TrimSuffix(path.Base(name), path.Ext(name))
 	if _, known := kinds[resource]; !known && !slices.Contains([]string{NodePools, "nodeclaims.karpenter.sh", provisioners, kubeletstats.PodMetrics}, resource) {
@@ -107,7 +109,7 @@ func redactItem(item json.RawMessage, resource string, asked func(string) bool) 
 		as = ofNode
 	}
 	object, _, _ := redactObject(o, resource, as)
-	return object
+	return intake.Mask(object) // the fields that are kept whole
 }
 
 // isNeighbour reports whether an object is a pod that was not asked about, or an event about one. Autoscalers' events explain nodes.
@@ -145,11 +147,11 @@ func redactNodeFile(name string, data []byte) []byte {
 func maskNodeFile(name string, data []byte) []byte {
 	switch {
 	case path.Ext(name) == ".log":
-		return maskLog(data)
+		return mask.Log(data)
 	case name == "root/"+deviceplugin.CheckpointPath:
 		return deviceplugin.Reduce(data)
 	case name == "root/proc/cmdline":
-		return []byte(kernelParameters(string(data)) + "\n")
+		return []byte(mask.KernelParameters(string(data)) + "\n")
 	case path.Base(name) == "cmdline":
 		return []byte(strings.Join(program.Parse(string(data)).Words(), " ") + "\n")
 	}

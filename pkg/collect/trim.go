@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/collect/nodepod"
+	"github.com/noderes/kubectl-noderes/pkg/internal/mask"
 )
 
 // protobuf is asked for where there may be tens of thousands of objects: it is
@@ -53,7 +54,7 @@ func podBeside(pod *corev1.Pod) (json.RawMessage, error) {
 	}
 	maps.DeleteFunc(pod.Annotations, func(key, _ string) bool { return !allowed().annotations.has(key) })
 	for key, value := range pod.Annotations {
-		pod.Annotations[key] = mask(value)
+		pod.Annotations[key] = mask.Text(value)
 	}
 	m := &pod.ObjectMeta
 	return json.Marshal(&corev1.Pod{

@@ -3,6 +3,7 @@
 package manifest
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -11,6 +12,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/intake"
 )
 
 const (
@@ -19,6 +22,7 @@ const (
 )
 
 // Read reads the objects of files, of folders and of patterns; "-" is in. Folders below others are read if recursive.
+// Credentials in the objects are masked, and quantities written as the API server stores them.
 func Read(in io.Reader, names []string, recursive bool) ([]Object, error) {
 	var objects []Object
 	for i, name := range names {
@@ -38,12 +42,27 @@ func Read(in io.Reader, names []string, recursive bool) ([]Object, error) {
 			if err != nil && !(errors.Is(err, errEmpty) && file != name) { // as in a folder
 				return nil, err
 			}
+			for i := range found {
+				if err := found[i].admit(); err != nil {
+					return nil, err
+				}
+			}
 			if objects = append(objects, found...); len(objects) > maxObjects {
 				return nil, fmt.Errorf("%s: more than %d objects", file, maxObjects)
 			}
 		}
 	}
 	return objects, nil
+}
+
+// admit takes an object across the boundary for all input. Only the kinds that commands read must have valid names: a ConfigMap
+// beside them may hold anything.
+func (o *Object) admit() (err error) {
+	o.JSON, err = intake.JSON(o.JSON)
+	if err != nil && (o.Kind == "NodePool" || o.Kind == "PodDisruptionBudget" || bytes.Contains(o.JSON, []byte(`"containers"`))) {
+		return o.Wrap(err)
+	}
+	return nil
 }
 
 // expand gives the files that kubectl reads for a name.

@@ -15,6 +15,7 @@ import (
 	policyv1 "k8s.io/api/policy/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
+	"github.com/noderes/kubectl-noderes/pkg/internal/intake"
 	"github.com/noderes/kubectl-noderes/pkg/internal/objectstream"
 )
 
@@ -76,9 +77,10 @@ type builtList struct {
 
 // savedObjects are the lists of a builder, by kind.
 type savedObjects struct {
-	lists map[string]*builtList
-	calls int
-	nodes map[string]bool // named by nodes and pods
+	lists  map[string]*builtList
+	calls  int
+	nodes  map[string]bool // named by nodes and pods
+	byHand bool            // see Builder.SavedByHand
 }
 
 // Added is what [Builder.AddObjects] found.
@@ -202,7 +204,10 @@ func (l *builtList) decode(item objectstream.Item) ([]byte, error) {
 	if l.decoder != nil {
 		return l.decoder.add(raw)
 	}
-	return raw, cmp.Or(json.Unmarshal(raw, &struct{}{}), CheckQuantities(raw))
+	if err := cmp.Or(json.Unmarshal(raw, &struct{}{}), CheckQuantities(raw)); err != nil {
+		return nil, err
+	}
+	return intake.JSON(raw)
 }
 
 const listHead, listEnd = `{"items":[`, "]}"
@@ -262,6 +267,9 @@ func (b *Builder) addLists() (map[string]any, error) {
 		if l.from, l.items = nil, nil; l.decoder != nil {
 			decoded[resource] = l.decoder.result()
 		}
+	}
+	if b.objects.byHand {
+		b.coverageGaps(decoded)
 	}
 	return decoded, nil
 }

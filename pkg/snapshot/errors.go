@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/mask"
 )
 
 // ErrNotCollected says that nobody asked for a file, or that it is absent from a
@@ -78,7 +80,7 @@ func (e *textError) Unwrap() error { return e.err }
 func harmless(err error) error {
 	const most = 300
 	text := err.Error()
-	if clean := printable(cut(text, most)); clean != text {
+	if clean := printable(cut(mask.Text(text), most)); clean != text {
 		return &textError{clean, err}
 	}
 	return err

@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	kjson "sigs.k8s.io/json"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/mask"
 )
 
 const gapsName = "gaps.json"
@@ -91,6 +93,7 @@ func parseGaps(data []byte) ([]Gap, error) {
 			return nil, harmless(err)
 		}
 	}
+	var lastDetail, lastMasked string
 	for i := range gaps {
 		g := &gaps[i]
 		clean := strings.TrimRight(g.Path, "/")
@@ -101,6 +104,10 @@ func parseGaps(data []byte) ([]Gap, error) {
 			return nil, fmt.Errorf("item %d: no reason", i)
 		}
 		g.Path = clean
+		if g.Detail != lastDetail { // most gaps repeat the one before
+			lastDetail, lastMasked = g.Detail, mask.Text(g.Detail)
+		}
+		g.Detail = lastMasked
 	}
 	return gaps, nil
 }

@@ -21,6 +21,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	kjson "sigs.k8s.io/json"
 
+	"github.com/noderes/kubectl-noderes/pkg/internal/intake"
 	"github.com/noderes/kubectl-noderes/pkg/internal/objectstream"
 )
 
@@ -213,8 +214,11 @@ func decodeItem[T any, P object[T]](raw []byte, item *T, want schema.GroupVersio
 		if err := checkItem(raw); err != nil {
 			return nil, err
 		}
-		err := kjson.UnmarshalCaseSensitivePreserveInts(raw, item)
-		if err == nil {
+		var err error
+		if raw, err = intake.JSON(raw); err != nil {
+			return nil, err
+		}
+		if err = kjson.UnmarshalCaseSensitivePreserveInts(raw, item); err == nil {
 			break
 		}
 		if raw = withQuotes(raw, err); raw == nil || repairs == mostRepairs {

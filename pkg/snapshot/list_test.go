@@ -16,7 +16,7 @@ import (
 const podsWithABrokenOne = `{"kind":"List","items":[
 {"kind":"Pod","metadata":{"namespace":"shop","name":"web"},"spec":{"nodeName":"a"}},
 {"kind":"Pod","metadata":{"namespace":"shop","name":"db","creationTimestamp":"<redacted>"},"spec":{"nodeName":"b"}},
-{"kind":"Pod","metadata":{"namespace":"shop","name":"cart"},"spec":{"nodeName":"b"}}]}`
+{"kind":"Pod","metadata":{"namespace":"bank","name":"cart"},"spec":{"nodeName":"b"}}]}`
 
 // A broken item costs itself, and is a gap: in a bundle, in a file of objects, and in the bundle that is written from that file.
 func TestBrokenItemIsAGap(t *testing.T) {

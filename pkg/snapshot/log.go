@@ -1,11 +1,14 @@
 package snapshot
 
 import (
+	"bufio"
 	"bytes"
 	"errors"
 	"io"
 	"io/fs"
 	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/mask"
 )
 
 // isLog says whether a bundle path is that of a log, which may be larger than
@@ -27,7 +30,17 @@ func (n *Node) Log(name string) (io.ReadCloser, error) {
 	if err != nil {
 		return nil, pathError("open", path, err)
 	}
-	return log, nil
+	in := bufio.NewReader(log)
+	if start, err := in.Peek(in.Size()); err == io.EOF && name == kernelLogName {
+		if err := n.checkKernelLog(start); err != nil {
+			log.Close()
+			return nil, pathError("open", path, err)
+		}
+	}
+	return struct {
+		io.Reader
+		io.Closer
+	}{mask.LogReader(in), log}, nil
 }
 
 // stream opens a file to be read as it comes. In a folder it may have up to most bytes.

@@ -89,7 +89,20 @@ func (n *Node) File(name string) ([]byte, error) {
 	if n.folder == "" {
 		return nil, pathError("open", name, n.s.absence("nodes"))
 	}
-	return n.s.File(n.folder + "/" + name)
+	data, err := n.s.File(n.folder + "/" + name)
+	if err != nil {
+		return nil, err
+	}
+	switch name {
+	case kernelLogName:
+		err = n.checkKernelLog(data)
+	case lscpuName:
+		err = n.checkLscpu(data)
+	}
+	if err != nil {
+		return nil, pathError("open", n.folder+"/"+name, err)
+	}
+	return data, nil
 }
 
 func (n *Node) listLayers() nodeLayers {
@@ -135,6 +148,13 @@ func (n *Node) absence(file string) error {
 	}
 	if err := n.layers().err; err != nil {
 		return err
+	}
+	if file == cpuFolder { // lscpu stands in for it, so its damage is why the CPUs are not known
+		if data, err := n.s.file(n.folder + "/" + lscpuName); err == nil {
+			if err := n.checkLscpu(data); err != nil {
+				return err
+			}
+		}
 	}
 	err := n.s.absence(path.Join(n.folder, "root", file))
 	if n.s.gaps != nil && errors.Is(err, fs.ErrNotExist) {

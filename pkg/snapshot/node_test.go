@@ -169,7 +169,7 @@ func TestNodeFilesPrecedence(t *testing.T) {
 
 func TestNodeFilesIsAFileSystem(t *testing.T) {
 	n := bundleOf(t, map[string]string{
-		"nodes/n/root/proc/meminfo":              "m",
+		"nodes/n/root/proc/meminfo":              "m\n",
 		"nodes/n/samples/0/root/cg/cpu.stat":     "0",
 		"nodes/n/samples/1/root/cg/cpu.stat":     "01",
 		"nodes/n/samples/1/root/cg/pod/cpu.stat": "01",

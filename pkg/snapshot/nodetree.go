@@ -24,7 +24,13 @@ func (t *nodeTree) Stat(name string) (fs.FileInfo, error) {
 }
 
 func (t *nodeTree) ReadFile(name string) ([]byte, error) {
-	return first(t, "open", name, t.s.tree.ReadFile)
+	return first(t, "open", name, func(bundlePath string) ([]byte, error) {
+		data, err := t.s.tree.ReadFile(bundlePath)
+		if err == nil {
+			err = t.s.checkKernelFile(bundlePath, name, data)
+		}
+		return data, err
+	})
 }
 
 func (t *nodeTree) ReadDir(name string) ([]fs.DirEntry, error) {

@@ -15,6 +15,7 @@ import (
 	policyv1 "k8s.io/api/policy/v1"
 	kjson "sigs.k8s.io/json"
 
+	"github.com/noderes/kubectl-noderes/pkg/internal/intake"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
@@ -177,7 +178,10 @@ func (s *Snapshot) CustomList(resource string) ([]byte, error) {
 	if n := bytes.Count(data, []byte(",")); n > maxListCommas {
 		return nil, fmt.Errorf("%s: a list of %d values: %w", name, n, ErrTooManyEntries)
 	}
-	if err := CheckQuantities(data); err != nil {
+	if err = CheckQuantities(data); err == nil {
+		data, err = intake.JSON(data)
+	}
+	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	return data, nil

@@ -102,6 +102,8 @@ func readObjects(r io.Reader, name string) (*Snapshot, error) {
 	if added.IsClusterInfoDump() {
 		m.Tool = ClusterInfoDump
 		b.Incomplete(ClusterInfoDump+" does not say which namespaces it covers", NamespacedKinds()...)
+	} else {
+		b.SavedByHand()
 	}
 	for _, path := range []string{"cluster", "nodes"} {
 		b.Gap(Gap{Path: path, Reason: ReasonNotCollected, Detail: "the input has only API objects; kubectl noderes collect also reads the node"})

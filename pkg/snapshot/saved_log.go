@@ -25,7 +25,7 @@ func readLog(data []byte) (*Snapshot, error) {
 	}
 	node := UnnamedNode
 	for _, host := range [][][]byte{byKubelet, byKernel, ofItsNode.FindSubmatch(start)} {
-		if host != nil && len(host[1]) > 0 {
+		if host != nil && isElement(string(host[1])) {
 			node = string(host[1])
 			break
 		}

@@ -8,11 +8,16 @@
 //   - [ErrNotCollected]: nobody wrote down whether there was one,
 //   - a [*GapError]: it was wanted and could not be had.
 //
-// A file that is there and empty is no error at all.
+// A file that is there and empty is no error at all, unless the kernel cannot have
+// written it so: a [Node] reports such a file, or a truncated one, as a [*GapError].
+//
+// A snapshot is the boundary for all input. What it hands out has its credentials
+// masked, its quantities normalized and its names validated.
 package snapshot
 
 import (
 	"bufio"
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -66,6 +71,7 @@ type Snapshot struct {
 	nodes map[string]*Node
 
 	rawIndexes map[string]func() *rawIndex // by resource; guarded by mu
+	masked     *sync.Map                   // the results of maskedFile, by path
 
 	edited map[string][]byte // lists that an overlay has changed, by resource
 }
@@ -123,7 +129,7 @@ func FromFS(fsys fs.FS) (*Snapshot, error) {
 }
 
 func newSnapshot(t tree, lim limits) (*Snapshot, error) {
-	s := &Snapshot{tree: t, limits: lim, mu: &sync.Mutex{}, nodes: map[string]*Node{}, rawIndexes: map[string]func() *rawIndex{}}
+	s := &Snapshot{tree: t, limits: lim, mu: &sync.Mutex{}, masked: &sync.Map{}, nodes: map[string]*Node{}, rawIndexes: map[string]func() *rawIndex{}}
 
 	data, err := t.ReadFile(manifestName)
 	switch {
@@ -175,8 +181,12 @@ func newSnapshot(t tree, lim limits) (*Snapshot, error) {
 func (s *Snapshot) Manifest() Manifest { return s.manifest }
 
 // File reads any file by its bundle path, such as "cluster/pods.json". The
-// content is the caller's.
+// content is the caller's. Logs and other files of free text are masked.
 func (s *Snapshot) File(path string) ([]byte, error) {
+	if masking := maskingOf(path); masking != nil {
+		data, err := s.maskedFile(path, masking)
+		return bytes.Clone(data), err
+	}
 	data, err := s.file(path)
 	if _, shared := s.tree.(*memTree); shared && err == nil {
 		data = append([]byte{}, data...)
@@ -219,7 +229,7 @@ func (s *Snapshot) absence(path string) error {
 	return fs.ErrNotExist
 }
 
-// isElement reports whether name can be a single folder of the bundle.
+// isElement reports whether name can be a single folder of the bundle, and an argument of a command.
 func isElement(name string) bool {
-	return fs.ValidPath(name) && name != "." && path.Base(name) == name && !hasByte(name, '\\')
+	return fs.ValidPath(name) && name != "." && path.Base(name) == name && !hasByte(name, '\\') && name[0] != '-'
 }

@@ -149,7 +149,9 @@ var layouts = map[string]struct {
 		"img/nodes/w1.example/sysinfo.tgz": string(gzipped(files{
 			"sys/devices/system/cpu/online": "0-3", "sys/devices/system/node/node0/cpu0": link + "../../cpu/cpu0", "proc/1/environ": trap,
 		}.tar())),
-	}, true, false, []string{"kubelet.log", "root/sys/devices/system/cpu/online"}},
+		"img/nodes/w1.example/dmesg": "[ 0.000000] Linux\n", "img/nodes/w1.example/lscpu": "CPU NODE SOCKET CORE\n", "img/nodes/w1.example/podresources.json": "{}",
+		"img/nodes/w1.example/w1.example_logs_kubelet.gz": string(gzipped([]byte("Nov 10 11:00:00.000001 w1 kubenswrapper[1]: up\n"))),
+	}, true, false, []string{"kernel.log", "kubelet.log", "lscpu.txt", "podresources.json", "root/sys/devices/system/cpu/online"}},
 	"Insights archive": {files{"config/node/w1.json": w1, "config/pod/shop/web.json": web, "config/secrets/a/b.json": trap}, false, false, nil},
 	"sosreport": {files{
 		"sos_commands/date/date": "Tue Nov 10 12:00:00 UTC 2026\n", "sos_commands/host/hostname": "w1\n", "hostname": link + "sos_commands/host/hostname",
@@ -157,11 +159,12 @@ var layouts = map[string]struct {
 		"sos_commands/kubernetes/pods/kubectl_--kubeconfig_.etc.admin.conf_get_-o_json_--namespace_shop_pods": pods,
 		"sos_commands/kubernetes/secrets/kubectl_get_-o_json_--namespace_pods_secrets":                        trap,
 		"sos_commands/kubernetes/nodes/kubectl_describe_node_w1":                                              describedNode,
-	}, true, false, []string{"kernel.log", "root/proc/meminfo"}},
+		"sos_commands/openshift/journalctl_--no-pager_--unit_kubelet":                                         "up\n", "var/lib/kubelet/cpu_manager_state": "{}", "var/lib/kubelet/kubeconfig": trap,
+	}, true, false, []string{"kernel.log", "kubelet.log", "root/proc/meminfo", "root/var/lib/kubelet/cpu_manager_state"}},
 	"kubectl cluster-info dump": {files{"nodes.json": nodes, "shop/pods.json": pods, "shop/web/logs.txt": trap}, false, false, nil},
 	"folder of saved objects": {files{
 		"nodes.yaml": nodes, "web.yml": pods, "my-secret.yaml": trap, "values.yaml": "replicas: 2", "kubelet/stats/summary": stats, "kubelet/metrics/cadvisor": "a 1\n",
-	}, true, true, []string{"metrics-cadvisor.txt", "stats-summary.json"}},
+	}, true, false, []string{"metrics-cadvisor.txt", "stats-summary.json"}},
 }
 
 // nodeFilesOf lists what a snapshot has below nodes/w1.example, and fails if a trap is anywhere in it.
@@ -179,6 +182,21 @@ func nodeFilesOf(t *testing.T, s *snapshot.Snapshot) (names []string) {
 		t.Error(err)
 	}
 	return names
+}
+
+// A compressed kubelet log is read whole or not at all, and costs no other file.
+func TestKubeletLogOfMustGather(t *testing.T) {
+	const line = "Nov 10 11:00:00.000001 w1 kubenswrapper[1]: up\n"
+	whole := string(gzipped([]byte(line)))
+	for content, want := range map[string]string{whole: line, whole[:len(whole)-4]: "", "error: forbidden\n": "", string(gzipped(nil)): ""} {
+		s, summary, err := read(files{"img/cluster-scoped-resources/core/nodes/w1.yaml": w1, "img/nodes/w1.example/w1.example_logs_kubelet.gz": content}.tar())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, _ := s.Node("w1.example").File("kubelet.log"); string(got) != want || (want == "") != (len(summary.Warnings) == 1) {
+			t.Errorf("%q: log %q, warnings %q", content, got, summary.Warnings)
+		}
+	}
 }
 
 func TestLayouts(t *testing.T) {

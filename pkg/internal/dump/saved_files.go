@@ -68,6 +68,8 @@ func finishSavedFiles(r *reading) {
 	if r.perNamespace && r.listed["Node"] {
 		r.summary.Layout = snapshot.ClusterInfoDump
 		r.someNamespaces()
+	} else {
+		r.builder.SavedByHand()
 	}
 	for _, name := range r.heldPaths() {
 		if root, ok := strings.CutSuffix(name, "kubelet/metrics/cadvisor"); ok {

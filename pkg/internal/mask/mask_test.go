@@ -1,8 +1,9 @@
-package collect
+package mask
 
 import (
 	"strings"
 	"testing"
+	"testing/iotest"
 )
 
 func TestMask(t *testing.T) {
@@ -21,8 +22,15 @@ func TestMask(t *testing.T) {
 		`DB_PASSWORD=hush API_KEY="hu sh" --auth-token hush`:                                                        `DB_PASSWORD=xxxxx API_KEY="xxxxx" --auth-token xxxxx`,
 		`{"client_secret": "hush"} Authorization: Basic aHVzaA==`:                                                   `{"client_secret": "xxxxx"} Authorization: Basic xxxxx`,
 		`bad eyJhbGciOiJub25lIn0.eyJzdWIiOiJodXNoIn0. for a user`:                                                   `bad xxxxx for a user`,
+		`DB_PASS=hush PGPASS=hush dbPass=hush STRIPE_KEY=hush bypass=1`:                                             `DB_PASS=xxxxx PGPASS=xxxxx dbPass=xxxxx STRIPE_KEY=xxxxx bypass=1`,
+		`bad api_key: hush and clientSecret: hush and password = hush`:                                              `bad api_key: xxxxx and clientSecret: xxxxx and password = xxxxx`,
+		"config:\n  token: hush\n  secret: 'hu sh'":                                                                 "config:\n  token: xxxxx\n  secret: 'xxxxx'",
+		`rejected token: h0u1s2h3`:                                                                                  `rejected token: xxxxx`,
+		`{User:app Password:hush Port:5}`:                                                                           `{User:app Password:xxxxx Port:5}`,
+		`err="bad {\"token\":\"hu sh\"}" pwd="hu\"s'h"`:                                                             `err="bad {\"token\":\"xxxxx\"}" pwd="xxxxx"`,
+		`'password'=>'hush'`: `'password'=>'xxxxx'`,
 	} {
-		if got := mask(text); got != want || mask(got) != got {
+		if got := Text(text); got != want || Text(got) != got || Needless([]byte(text)) {
 			t.Errorf("%s\n got %s\nwant %s", text, got, want)
 		}
 	}
@@ -32,10 +40,20 @@ func TestMask(t *testing.T) {
 		`Head "https://mirror.example/v2/shop/orders/manifests/7?ns=registry.example:5000": EOF`,
 		`secret "db" not found`, `couldn't find key password in Secret shop/db`, `failed to fetch anonymous token: unexpected status: 401`,
 		`back-off 5m0s restarting failed container=app pod=web-0_shop(1)`, `docker-pullable://nginx@sha256:0a1b`, `did you mean /data?`,
+		`open /etc/passwd: no such file`, `failed to fetch oauth token: 401 Unauthorized`, `pull image "vault-token:1.2" for {a}`,
+		`volume "api-token": timed out`, `failed: ExpiredToken: The token expired`, `use --node-pod-pull-secret or a mirror`, `topologyKey=zone`,
 	} {
-		if got := mask(text); got != text {
+		if got := Text(text); got != text {
 			t.Errorf("%s became %s", text, got)
 		}
+	}
+}
+
+func TestLogReader(t *testing.T) {
+	text := "a token=hush\r\n" + strings.Repeat("b", 100_000) + "\n\nKernel command line: psi=1 join=hush"
+	want := Log([]byte(text))
+	if err := iotest.TestReader(LogReader(strings.NewReader(text)), want); err != nil || strings.Contains(string(want), "hush") {
+		t.Errorf("%.200v", err)
 	}
 }
 
@@ -43,7 +61,7 @@ func FuzzMask(f *testing.F) {
 	f.Add("before ", " after")
 	f.Fuzz(func(t *testing.T, before, after string) {
 		const secret = "h0u1s2h3"
-		if got := mask(before + " amqp://app:" + secret + "@host " + after); strings.Contains(got, secret) && !strings.Contains(before+after, secret) {
+		if got := Text(before + " amqp://app:" + secret + "@host " + after); strings.Contains(got, secret) && !strings.Contains(before+after, secret) {
 			t.Errorf("%q", got)
 		}
 	})

@@ -1,0 +1,169 @@
+// Package intake is the boundary that every API object passes before a rule sees it, whether it comes from a cluster, from --from or
+// from -f. It works on JSON, so it covers every field of every kind.
+package intake
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/api/resource"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/mask"
+)
+
+// JSON masks the credentials in an object or a list, and writes its quantities as the API server stores them. It fails for a name
+// that a printed command would take for a flag. It never changes data, and returns it if nothing needs a change. Invalid JSON is left
+// to the decoder.
+func JSON(data []byte) ([]byte, error) {
+	var invalid error
+	out := rewriteStrings(data, func(at field, value []byte) (string, bool) {
+		if invalid == nil && (looksLikeFlag(value) && at.holdsName() || looksLikeFlag(at.key) && at.isLabel()) {
+			invalid = fmt.Errorf(`%.40s %.80q is invalid: a name cannot begin with "-"`, strings.Trim(fmt.Sprintf("%+q", at.key), `"`), mask.Text(string(value)))
+		}
+		if at.holdsQuantity() {
+			if stored, changed := storedQuantity(value); changed {
+				return stored, true
+			}
+		}
+		if string(at.parent) == "annotations" && looksLikeFlag(value) && len(value) > 1 && !isDigit(value[1]) {
+			return mask.Masked, true // the API server accepts it, and fixes name Helm releases and machines by annotations
+		}
+		return masked(at, value)
+	})
+	return out, invalid
+}
+
+// Mask only masks the strings of any JSON.
+func Mask(data []byte) []byte { return rewriteStrings(data, masked) }
+
+func masked(_ field, value []byte) (string, bool) {
+	if mask.Needless(value) {
+		return "", false
+	}
+	text := mask.Text(string(value))
+	return text, text != string(value)
+}
+
+func looksLikeFlag(value []byte) bool { return len(value) > 0 && value[0] == '-' }
+
+func isDigit(c byte) bool { return '0' <= c && c <= '9' }
+
+// field is the place of a string: its key, and the key of the object that holds it. Arrays are transparent.
+type field struct{ parent, key []byte }
+
+// holdsName reports whether the field identifies an object, a container, a node, a label or a taint. None of these can begin with a
+// dash. A reference to a Secret, a ConfigMap or a claim can, as when a template's prefix is empty, and its pod must stay explainable.
+func (f field) holdsName() bool {
+	key := string(f.key)
+	switch string(f.parent) {
+	case "annotations", "volumeAttributes", "options":
+		return false
+	case "metadata", "ownerReferences", "involvedObject", "related", "claimRef", "scaleTargetRef", "nodeClassRef":
+		return key == "name" || key == "namespace" || key == "generateName" || key == "kind" || key == "apiVersion"
+	case "containers", "initContainers", "ephemeralContainers", "containerStatuses", "initContainerStatuses", "ephemeralContainerStatuses":
+		return key == "name"
+	case "taints", "startupTaints", "tolerations":
+		return key == "key"
+	case "source":
+		return key == "host"
+	}
+	return f.isLabel() || key == "nodeName" || key == "nominatedNodeName" || key == "reportingInstance"
+}
+
+func (f field) isLabel() bool {
+	return string(f.parent) == "labels" || string(f.parent) == "matchLabels" || string(f.parent) == "nodeSelector"
+}
+
+func (f field) holdsQuantity() bool {
+	switch string(f.parent) {
+	case "requests", "limits", "overhead", "capacity", "allocatable", "allocatedResources", "hard", "used", "max", "min", "default", "defaultRequest":
+		return true
+	}
+	return string(f.key) == "sizeLimit"
+}
+
+// storedQuantity is the form in which the kubelet receives a quantity, if that behaves differently: the API server rounds up to
+// thousandths, and the Memory Manager can use 1536Mi but not 1.5Gi, which parses as a decimal.
+func storedQuantity(value []byte) (string, bool) {
+	const longest = 32
+	fractional := bytes.IndexByte(value, '.') >= 0 || bytes.HasSuffix(value, []byte("000m"))
+	if !fractional || len(value) > longest || bytes.ContainsAny(value, "eE") { // an exponent can take for ever
+		return "", false
+	}
+	q, err := resource.ParseQuantity(string(value))
+	if err != nil {
+		return "", false
+	}
+	_, wasInteger := q.AsInt64()
+	exact := q.RoundUp(resource.Milli)
+	stored, err := resource.ParseQuantity(q.String())
+	_, isInteger := stored.AsInt64()
+	return q.String(), err == nil && (!exact || isInteger && !wasInteger)
+}
+
+// maxDepth is that of encoding/json, which rejects anything deeper.
+const maxDepth = 10_000
+
+// rewriteStrings replaces the string values for which rewrite returns true.
+func rewriteStrings(data []byte, rewrite func(at field, value []byte) (string, bool)) []byte {
+	var out []byte
+	var at field
+	outer := make([]field, 0, 16)
+	copied := 0
+	for i := 0; i < len(data) && len(outer) <= maxDepth; i++ {
+		switch data[i] {
+		case '{':
+			outer, at = append(outer, at), field{parent: at.key}
+		case '}':
+			if n := len(outer); n > 0 {
+				at, outer = outer[n-1], outer[:n-1]
+			}
+		case '"':
+			start := i
+			var value []byte
+			if value, i = stringAt(data, start); isKey(data, i+1) {
+				at.key = value
+			} else if text, changed := rewrite(at, value); changed {
+				quoted, _ := json.Marshal(text) // a string always has a JSON form
+				out, copied = append(append(out, data[copied:start]...), quoted...), i+1
+			}
+		}
+	}
+	if out == nil {
+		return data
+	}
+	return append(out, data[copied:]...)
+}
+
+// stringAt decodes the string that begins at a quotation mark, and returns the index of its closing one. A broken string is empty.
+func stringAt(data []byte, start int) (value []byte, end int) {
+	escaped := false
+	for end = start + 1; end < len(data) && data[end] != '"'; end++ {
+		if data[end] == '\\' {
+			escaped = true
+			end++
+		}
+	}
+	switch {
+	case end >= len(data):
+		return nil, len(data) - 1
+	case !escaped:
+		return data[start+1 : end], end
+	}
+	var text string
+	if json.Unmarshal(data[start:end+1], &text) != nil {
+		return nil, end
+	}
+	return []byte(text), end
+}
+
+func isKey(data []byte, after int) bool {
+	for _, c := range data[after:] {
+		if c != ' ' && c != '\t' && c != '\r' && c != '\n' {
+			return c == ':'
+		}
+	}
+	return false
+}

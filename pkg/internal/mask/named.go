@@ -1,0 +1,166 @@
+package mask
+
+import (
+	"slices"
+	"strings"
+)
+
+// maskNamed masks the values of names that denote a credential: name=value, name: value, "name": "value" and --name value.
+func maskNamed(text string) string {
+	var out strings.Builder
+	copied := 0
+	for i := 0; i < len(text); {
+		start := i
+		for i < len(text) && isNameByte(text[i]) {
+			i++
+		}
+		if i == start {
+			i++
+			continue
+		}
+		if from, to := valueOf(text, start, i); to > from {
+			out.WriteString(text[copied:from])
+			out.WriteString(Masked)
+			copied, i = to, to
+		}
+	}
+	if copied == 0 {
+		return text
+	}
+	return out.String() + text[copied:]
+}
+
+// valueOf locates the credential that follows the name text[start:end]. The range is empty if there is none.
+func valueOf(text string, start, end int) (from, to int) {
+	before, name, rest := text[:start], text[start:end], text[end:]
+	if !isSecretName(name) {
+		return 0, 0
+	}
+	closing := quoteAt(rest)
+	rest = rest[len(closing):]
+	separator := ""
+	for _, s := range []string{" => ", "=>", " = ", "=", ":", " "} {
+		if strings.HasPrefix(rest, s) {
+			separator = s
+			break
+		}
+	}
+	value := rest[len(separator):]
+	if separator != "=" {
+		value = strings.TrimLeft(value, " \t")
+	}
+	spaced := len(value)+len(separator) < len(rest)
+	opening := quoteAt(value)
+	from = len(text) - len(value) + len(opening)
+	to = from + valueLength(text[from:], opening)
+
+	var is bool
+	switch {
+	case separator == "":
+	case separator == " ":
+		is = closing == "" && strings.HasPrefix(name, "--") && !strings.HasPrefix(value, "--")
+	case closing != "": // otherwise a quoted object name before an error: volume "api-token": timed out
+		is = opening != ""
+	case separator != ":":
+		is = true
+	case strings.HasSuffix(before, "/"): // a path, an image or NAMESPACE/NAME
+	case !spaced && opening == "": // a map or a struct as Go prints it, but not an image and its tag
+		is = !strings.HasSuffix(before, `"`) && (strings.Contains(before, "{") || strings.Contains(before, "map["))
+	default:
+		is = opening != "" || !isProse(name) || beginsEntry(before) || looksGenerated(text[from:to])
+	}
+	if !is {
+		return 0, 0
+	}
+	return from, to
+}
+
+// quoteAt is the quotation mark that a text begins with, including the backslashes that escape it.
+func quoteAt(text string) string {
+	n := len(text) - len(strings.TrimLeft(text, `\`))
+	if n < len(text) && (text[n] == '"' || text[n] == '\'') {
+		return text[:n+1]
+	}
+	return ""
+}
+
+// valueLength is that of a word, or of what stands before the closing quotation mark or the end of the line.
+func valueLength(text, quote string) int {
+	for i := 0; i < len(text); i++ {
+		switch c := text[i]; {
+		case c == '\n', c == '\r':
+			return i
+		case quote == "":
+			if strings.IndexByte(" \t\"'\\,;&", c) >= 0 {
+				return i
+			}
+		case strings.HasPrefix(text[i:], quote):
+			return i
+		case c == '\\' && len(quote) == 1:
+			i++
+		}
+	}
+	return len(text)
+}
+
+var (
+	passwordEndings = []string{"password", "passwd", "passphrase", "pwd"}
+	// proseEndings are ordinary words of error messages too: "failed to fetch token: unexpected status".
+	proseEndings = []string{"secret", "token", "credential", "credentials", "signature"}
+	keyKinds     = []string{"api", "access", "account", "private", "secret", "license", "encryption", "signing", "master"}
+)
+
+func isSecretName(name string) bool {
+	switch {
+	case endsIn(name, "pull-secret"), endsIn(name, "pullsecret"): // the name of a Secret
+		return false
+	case endsInAny(name, passwordEndings), endsInAny(name, proseEndings), endsInWord(name, "pass"), endsInWord(name, "pw"), endsIn(name, "key_base"):
+		return true
+	case endsIn(name, "key"):
+		return strings.HasSuffix(name, "_KEY") || endsInAny(strings.TrimRight(name[:len(name)-len("key")], "_.-"), keyKinds)
+	}
+	return strings.HasSuffix(name, "PASS") && !strings.HasSuffix(name, "BYPASS")
+}
+
+// isProse reports whether a secret name can also be a word, the name of an object or an error code, unlike api_key or clientSecret.
+func isProse(name string) bool {
+	if !endsInAny(name, proseEndings) && !endsInWord(name, "pass") {
+		return false
+	}
+	lowerCamel := isLower(name[0]) && name != strings.ToLower(name)
+	return !lowerCamel && !strings.Contains(name, "_") && (name != strings.ToUpper(name) || name == "PASS")
+}
+
+// beginsEntry reports whether what follows a text is the key of a mapping.
+func beginsEntry(before string) bool {
+	before = strings.TrimRight(before, " \t-")
+	return before == "" || strings.IndexByte("\n{,", before[len(before)-1]) >= 0
+}
+
+// looksGenerated tells a credential from the next word of a sentence, a status code or a path.
+func looksGenerated(value string) bool {
+	letter := func(r rune) bool { return r < 0x80 && (isLower(byte(r)) || isUpper(byte(r))) }
+	return len(value) >= 6 && strings.ContainsAny(value, "0123456789") && strings.ContainsFunc(value, letter) && value[0] != '/' && !strings.HasSuffix(value, ":")
+}
+
+func endsIn(name, ending string) bool {
+	n := len(name) - len(ending)
+	return n >= 0 && name[len(name)-1]|0x20 == ending[len(ending)-1] && strings.EqualFold(name[n:], ending)
+}
+
+func endsInAny(name string, endings []string) bool {
+	return slices.ContainsFunc(endings, func(ending string) bool { return endsIn(name, ending) })
+}
+
+// endsInWord is true for pass, db_pass and dbPass, but not for bypass.
+func endsInWord(name, word string) bool {
+	n := len(name) - len(word)
+	return endsIn(name, word) && (n == 0 || strings.IndexByte("_.-", name[n-1]) >= 0 || isLower(name[n-1]) && isUpper(name[n]))
+}
+
+func isNameByte(c byte) bool {
+	return isLower(c) || isUpper(c) || '0' <= c && c <= '9' || c == '_' || c == '.' || c == '-'
+}
+
+func isLower(c byte) bool { return 'a' <= c && c <= 'z' }
+func isUpper(c byte) bool { return 'A' <= c && c <= 'Z' }

@@ -1,0 +1,116 @@
+package snapshot
+
+import (
+	"bytes"
+	"fmt"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/alloc/topology"
+	"github.com/noderes/kubectl-noderes/pkg/manifest"
+)
+
+// A node file that the kernel cannot have written is a gap: a part of a number is another number, and a part of a machine another machine.
+
+const (
+	kernelLogName = "kernel.log"
+	lscpuName     = "lscpu.txt"
+	cpuFolder     = "sys/devices/system/cpu"
+)
+
+func damaged(bundlePath, detail string) error {
+	return &GapError{Gap{Path: bundlePath, Reason: ReasonUnreadable, Detail: detail}}
+}
+
+// checkKernelFile checks the file at a bundle path, whose path on the node is name.
+func (s *Snapshot) checkKernelFile(at, name string, data []byte) error {
+	if len(data) == 0 || !endsInNewline(name) {
+		return nil
+	}
+	if !isTerminated(data) && !s.lacksNewlines(at) {
+		return damaged(at, "truncated: it does not end in a newline")
+	}
+	if base := path.Base(name); base == "memory.max" || base == "memory.high" {
+		const smallestPage = 4096
+		limit, _ := strconv.ParseUint(string(bytes.TrimSpace(data)), 10, 64) // the parser reports what is no number
+		copiedFromManifest := limit%1000 == 0
+		if limit > smallestPage && limit%smallestPage != 0 && !copiedFromManifest {
+			return damaged(at, fmt.Sprintf("truncated or edited: %d bytes is not a whole number of pages", limit))
+		}
+	}
+	return nil
+}
+
+// endsInNewline reports whether the kernel always ends this file with one.
+func endsInNewline(name string) bool {
+	return strings.HasPrefix(name, "sys/fs/cgroup/") || strings.HasPrefix(name, "sys/devices/system/") ||
+		strings.HasPrefix(name, "proc/") && path.Base(name) != "cmdline"
+}
+
+// isTerminated allows for the NUL that some sysfs files have after their newline.
+func isTerminated(data []byte) bool {
+	return bytes.HasSuffix(bytes.TrimRight(data, "\x00"), []byte("\n"))
+}
+
+// lacksNewlines reports whether the other files of a folder have no final newline either. A tool then stripped them all, as $(cat FILE) does.
+func (s *Snapshot) lacksNewlines(file string) bool {
+	const enough = 3
+	entries, _ := s.tree.ReadDir(path.Dir(file))
+	stripped := 0
+	for _, e := range entries {
+		if e.IsDir() || e.Name() == path.Base(file) {
+			continue
+		}
+		data, err := s.read(path.Join(path.Dir(file), e.Name()))
+		if err != nil || len(data) == 0 {
+			continue
+		}
+		if isTerminated(data) {
+			return false
+		}
+		if stripped++; stripped == enough {
+			break
+		}
+	}
+	return stripped > 0
+}
+
+// checkKernelLog rejects a log without a line of the kernel, which has written some on every running node.
+func (n *Node) checkKernelLog(whole []byte) error {
+	if text, err := manifest.Text(whole); err == nil {
+		whole = text
+	}
+	for line := range bytes.Lines(whole) {
+		if line = bytes.TrimSpace(line); len(line) > 0 && !bytes.HasPrefix(line, []byte("-- ")) { // journalctl: -- No entries --
+			return nil
+		}
+	}
+	return damaged(n.folder+"/"+kernelLogName, "empty: reading it was denied, or it was cleared")
+}
+
+// checkLscpu rejects a table with fewer CPUs than a Ready kubelet reports. Otherwise the CPUs may really have changed under a kubelet
+// that no longer starts, and its Node is stale. Where sysfs was read too, the rules compare the table with that.
+func (n *Node) checkLscpu(data []byte) error {
+	if _, err := n.s.tree.Stat(path.Join(n.folder, "root", cpuFolder, "cpu0")); err == nil {
+		return nil
+	}
+	node, _ := n.s.NodeNamed(n.name)
+	if node == nil || !slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
+		return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
+	}) {
+		return nil
+	}
+	text, err := manifest.Text(data)
+	if err != nil {
+		return nil //nolint:nilerr // the table's reader reports it
+	}
+	table, err := topology.FromLscpu(text)
+	if capacity := node.Status.Capacity.Cpu().Value(); err == nil && int64(len(table.CPUs)) < capacity {
+		return damaged(n.folder+"/"+lscpuName, fmt.Sprintf("%s lists %d CPUs, but the Node has %d", lscpuName, len(table.CPUs), capacity))
+	}
+	return nil
+}

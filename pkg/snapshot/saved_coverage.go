@@ -1,0 +1,62 @@
+package snapshot
+
+import (
+	"slices"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+)
+
+// SavedByHand notes that the objects of [Builder.AddObjects] come from files that do not record which namespaces and selectors were
+// listed. What is not in them may exist, unless the objects themselves show that everything was listed.
+func (b *Builder) SavedByHand() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.objects.byHand = true
+}
+
+// coverageGaps adds the gaps of lists that were saved by hand.
+func (b *Builder) coverageGaps(decoded map[string]any) {
+	pods, _ := decoded["pods"].([]corev1.Pod)
+	sets, _ := decoded["daemonsets"].([]appsv1.DaemonSet)
+	// kubectl lists one namespace or all.
+	allNamespaces := slices.ContainsFunc(pods, func(p corev1.Pod) bool { return p.Namespace != pods[0].Namespace })
+	if allNamespaces && hasAllDaemonPods(pods, sets) {
+		return
+	}
+	gap := Gap{Reason: ReasonNotCollected, Detail: "a saved list may be partial; save pods and daemonsets with -A"}
+	for _, kind := range []string{"Pod", "ReplicaSet", "DaemonSet", "PodDisruptionBudget"} { // rules conclude from what these lack
+		if l := b.objects.lists[kind]; l != nil && l.lost.count == 0 {
+			gap.Path = listPath(savedKinds[kind].resource)
+			b.Gap(gap)
+		}
+	}
+	if l := b.objects.lists["Pod"]; l != nil && !allNamespaces {
+		for _, node := range b.NodeNames() {
+			if gap.Path = nodePodsPath(node); !l.lost.onNode(node) {
+				b.Gap(gap)
+			}
+		}
+	}
+}
+
+// hasAllDaemonPods reports whether some DaemonSets have pods and all of those are listed, which a selector for labels or nodes would prevent.
+func hasAllDaemonPods(pods []corev1.Pod, sets []appsv1.DaemonSet) bool {
+	listed := map[types.NamespacedName]int32{}
+	for i := range pods {
+		if owner := metav1.GetControllerOfNoCopy(&pods[i]); owner != nil && owner.Kind == "DaemonSet" {
+			listed[types.NamespacedName{Namespace: pods[i].Namespace, Name: owner.Name}]++
+		}
+	}
+	some := false
+	for i := range sets {
+		running := max(sets[i].Status.CurrentNumberScheduled, sets[i].Status.NumberReady)
+		if listed[types.NamespacedName{Namespace: sets[i].Namespace, Name: sets[i].Name}] < running {
+			return false
+		}
+		some = some || running > 0
+	}
+	return some
+}
