@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"maps"
 	"math/rand/v2"
@@ -20,7 +21,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-var plantEvery = flag.Int("plant-every", 12, "plant secrets and flags in every n-th case")
+var plantEvery = flag.Int("plant-every", 12, "plant secrets and flags in one of so many cases")
 
 // plantedCase is a question of a case, and the files of its bundle.
 type plantedCase struct {
@@ -41,18 +42,22 @@ func filesOf(t *testing.T, s *snapshot.Snapshot) map[string][]byte {
 // plantedCases are the first questions of a sample of the cases. Recordings of whole nodes would take most of the time.
 func plantedCases(t *testing.T) (cases []plantedCase) {
 	all, _ := filepath.Glob(filepath.Join(recordedNodes, "*", "expect.json"))
-	for i := 0; i < len(all); i += *plantEvery {
+	for _, file := range all {
+		dir := filepath.Dir(file)
+		if crc32.ChecksumIEEE([]byte(filepath.Base(dir)))%uint32(*plantEvery) != 0 { // a new case leaves the others in the sample
+			continue
+		}
 		var expect struct {
 			Runs []struct {
 				Args   []string
 				Bundle string
 			}
 		}
-		data, _ := os.ReadFile(all[i])
+		data, _ := os.ReadFile(file)
 		if json.Unmarshal(data, &expect) != nil || len(expect.Runs) == 0 {
 			continue
 		}
-		dir, first := filepath.Dir(all[i]), expect.Runs[0]
+		first := expect.Runs[0]
 		s, err := snapshot.Open(filepath.Join(dir, strings.TrimSuffix(first.Bundle, ".tar.gz")+".tar.gz"))
 		if err != nil || slices.Contains(first.Args, "-f") {
 			continue
