@@ -330,6 +330,7 @@ func (p *parser) finish() {
 	if len(p.log.Kills)+len(p.log.NoKillable) == 0 {
 		p.log.Missed += p.quoted
 	}
+	p.dropOtherContainers()
 }
 
 // reportsInRow is how many reports the kernel prints in 5 s before it leaves out
