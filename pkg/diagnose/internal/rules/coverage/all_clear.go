@@ -52,11 +52,25 @@ func DescribeHealthy(c *facts.Pod, findings []report.Finding, d *check.Draft) {
 	}
 }
 
+// capAllClear makes an all-clear no more confident than its weakest check. Without cpu.stat, the lack of a quota proves that a
+// container is not throttled, but not that it gets the CPU time that it needs.
+func capAllClear(c *facts.Pod, findings []report.Finding, d *check.Draft) {
+	for _, f := range findings {
+		if f.Code.Has(report.AllClear) {
+			d.Cap(f.Confidence)
+		}
+	}
+	if slices.ContainsFunc(cputime.Containers(c), func(k cputime.Container) bool { return k.Own().StatErr != nil }) {
+		d.Cap(report.Likely)
+	}
+}
+
 // DescribeUnchecked withdraws an all-clear for which CPU time, memory or a requested device was not checked.
 func DescribeUnchecked(c *facts.Pod, findings []report.Finding, d *check.Draft) {
 	if d.Role != report.RoleHealthy {
 		return
 	}
+	capAllClear(c, findings, d)
 	withdraw := func(headline string) {
 		d.Restate(report.EvidenceMissing.State())
 		d.Role, d.Reason, d.Headline = report.RoleUnknown, check.ReasonNotChecked, headline

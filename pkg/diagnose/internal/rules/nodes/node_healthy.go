@@ -2,11 +2,13 @@ package nodes
 
 import (
 	"fmt"
+	"io/fs"
 	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
@@ -74,8 +76,28 @@ func nodeHealthy(n *facts.Node, findings []report.Finding) []report.Finding {
 		f.Title, f.Headline = check.TitlePartlyChecked, "no fault found; not read: "+strings.Join(missing, ", ")
 		f.Summary += " Not checked: " + check.Join(missing) + "."
 		f.Cap(report.Likely)
+	} else if missing := notMeasured(n); len(missing) > 0 {
+		f.Summary += " Not measured: " + check.Join(missing) + "."
+		f.Cap(report.Likely)
 	}
 	return []report.Finding{f}
+}
+
+// notMeasured lists the usage of the node that neither /proc nor the kubelet's statistics gave.
+func notMeasured(n *facts.Node) (missing []string) {
+	_, cpuErr := fs.ReadFile(n.FS, "proc/stat")
+	_, memoryErr := cgroup.ReadMeminfo(n.FS)
+	if cpuErr == nil && memoryErr == nil {
+		return nil
+	}
+	stats, _ := n.Stats()
+	if cpuErr != nil && stats.Node.CPU == nil {
+		missing = append(missing, "CPU usage")
+	}
+	if memoryErr != nil && stats.Node.Memory == nil {
+		missing = append(missing, "memory usage")
+	}
+	return missing
 }
 
 // notChecked lists the sources without which a node cannot be called healthy.
