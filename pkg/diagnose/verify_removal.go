@@ -75,7 +75,7 @@ func (r *Removal) simulate(about report.Subject, f report.Finding, edits []chang
 	after, err := r.variant(edits)
 	switch {
 	case errors.Is(err, errTooManyFixes):
-		return &report.Check{Outcome: report.NotChecked, Reason: "TooManyFixes",
+		return &report.Check{Outcome: report.NotChecked, Reason: scaledown.ReasonTooManyFixes,
 			Detail: fmt.Sprintf("One command checks its first %d fixes. To check this one, run: %s", maxVariants, change.Plugin("explain", strings.ToLower(about.Kind), about.Name))}
 	case err != nil:
 		return &report.Check{Outcome: report.NotChecked, Reason: "EditDoesNotApply", Detail: "The change does not apply to the collected objects: " + check.Clip(err.Error()) + "."}

@@ -7,7 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -57,6 +59,12 @@ func (j *Judged) causes(at time.Time) []*row {
 			answer = *j.Report.Answer
 		}
 		answer.More = 0
+		if f.Subject.Kind == "Node" && mayLeaveBlockers(answer.Fix) {
+			answer.Fix = check.FixOf([]report.Remedy{{
+				Summary: "Lifting only this blocker may not free the node. Explain the node to get a fix that covers all its blockers.",
+				Steps:   change.ExplainNode(f.Subject.Name),
+			}})
+		}
 		r := j.row(f, &answer)
 		// A pod that was replaced as intended, or whose last failure is long ago, needs no action now.
 		if f.Past || j.Pods > 0 && j.Down == 0 && (f.Code == report.PodDisrupted || ended(f) && !r.Last.IsZero() && at.Sub(r.Last.Time) > over) {
@@ -84,6 +92,16 @@ func (j *Judged) causes(at time.Time) []*row {
 		answer = *check.NewAnswer(d)
 	}
 	return []*row{j.row(f, &answer)}
+}
+
+// mayLeaveBlockers reports whether a node is still blocked after a fix, or the scan had too many fixes to find out.
+// Only explain node looks for the edits that lift all blockers.
+func mayLeaveBlockers(fix *report.Fix) bool {
+	if fix == nil || fix.Check == nil || len(fix.Check.Frees) > 0 {
+		return false
+	}
+	isBlocker := func(code report.Code) bool { return !code.Has(report.Need) }
+	return fix.Check.Reason == scaledown.ReasonTooManyFixes || slices.ContainsFunc(fix.Check.Remaining, isBlocker)
 }
 
 // shortFix is a finding's first fix in a few words.

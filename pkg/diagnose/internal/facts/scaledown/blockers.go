@@ -10,6 +10,7 @@ import (
 const (
 	ReasonNodeNeeded   report.Reason = "NodeNeeded"   // the node stays without any blocker too
 	ReasonAllBlockers  report.Reason = "AllBlockers"  // the fix joins those of several blockers
+	ReasonTooManyFixes report.Reason = "TooManyFixes" // the command has used up its simulations
 	ReasonFreesNothing report.Reason = "FreesNothing" // the cluster settles at no lower cost after the fix
 )
 
