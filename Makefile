@@ -23,7 +23,7 @@ RUN ?=
 INCIDENTS ?= known,healthy
 BUNDLES ?=
 PROGRAMS_FLAGS ?=
-SWEEPS := ^Test(AnswersFitOneScreen|Growth|KubeletsReadingStandsIn|LessEvidenceNeverFlipsTheVerdict|LiveRunsFindWhatBundlesTell|RecordedCasesValidate|WhatIfOnEveryNode)$$
+SWEEPS := ^Test(AnswersFitOneScreen|Growth|KubeletsReadingStandsIn|LessEvidenceNeverFlipsTheVerdict|LiveRunsFindWhatBundlesTell|RecordedCasesValidate|Sweep.*|WhatIfOnEveryNode)$$
 STATICCHECK ?= honnef.co/go/tools/cmd/staticcheck@v0.8.1
 GOLANGCI_LINT ?= github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 # golangci-lint looks at what has changed since.
@@ -41,7 +41,7 @@ CLI := github.com/noderes/kubectl-noderes/pkg/cli
 LDFLAGS := -s -w -X $(CLI).version=$(VERSION) -X $(CLI).commit=$(COMMIT) -X $(CLI).date=$(DATE)
 
 .DEFAULT_GOAL := build
-.PHONY: demo build test conformance conformance-build conformance-all conformance-karpenter conformance-karpenter-build conformance-plan bench-karpenter integration integration-build integration-karpenter integration-karpenter-build integration-history integration-history-build integration-victoria e2e e2e-build e2e-programs page-test page-test-build lint fmt vet staticcheck golangci-lint bench bench-reader bench-growth bench-plan bench-from bench-scale fuzz update-golden generate dist publish krew krew-test check-api check-workflows bench-startup sweeps clean
+.PHONY: demo build test conformance conformance-build conformance-all conformance-karpenter conformance-karpenter-build conformance-plan bench-karpenter integration integration-build integration-karpenter integration-karpenter-build integration-history integration-history-build integration-victoria e2e e2e-build e2e-programs page-test page-test-build lint fmt vet staticcheck golangci-lint bench bench-reader bench-growth bench-plan bench-from bench-scale fuzz update-golden generate dist publish krew krew-test check-api check-workflows bench-startup sweeps race clean
 
 ## demo: build, then explain three pods of a recorded node and a NodePool
 demo:
@@ -62,6 +62,14 @@ test:
 ## sweeps: the slow tests, which check a property on every recorded case or on large inputs
 sweeps:
 	$(GO) test -timeout 20m -run '$(SWEEPS)' ./pkg/cli ./pkg/diagnose ./test/growth ./test/schema
+
+## race: the race detector, which needs a C compiler, on the packages that start goroutines and the commands' tests that start a server
+# TestReadIsEnough compares reports, which takes minutes with the detector.
+race: export CGO_ENABLED := 1
+race: LIVE = $(shell grep -lE 'httptest\.|liveCluster' pkg/cli/*_test.go | xargs grep -hoE '^func Test[A-Za-z0-9_]+' | cut -c6- | paste -sd'|' -)
+race:
+	$(GO) test -race -timeout 15m -skip '^TestReadIsEnough$$' ./pkg/collect/... ./pkg/internal/dump ./pkg/snapshot
+	$(GO) test -race -timeout 15m -run '^($(LIVE))$$' -skip '$(SWEEPS)' ./pkg/cli
 
 ## conformance: replay and kubelet 1.37 on SCENARIOS random scenarios; the first build of the kubelet's code takes long
 conformance: conformance-build

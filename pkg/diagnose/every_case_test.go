@@ -1,8 +1,10 @@
 package diagnose
 
 import (
+	"flag"
 	"maps"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -23,17 +25,24 @@ type recorded struct {
 	reports map[string]report.Report
 }
 
-var allRecorded = sync.OnceValue(func() []recorded {
-	paths, _ := filepath.Glob("testdata/cases/*/*.tar.gz")
-	var out []recorded
+var onlyBundles = flag.String("bundles", "", "regexp of the recorded bundles to check, to repeat a failure of a sweep quickly")
+
+var allRecorded = sync.OnceValue(func() []recorded { return openRecorded("testdata/cases/*/*.tar.gz") })
+
+func openRecorded(pattern string) (out []recorded) {
+	paths, _ := filepath.Glob(pattern)
+	selected := regexp.MustCompile(*onlyBundles)
 	for _, path := range paths {
+		name, _ := filepath.Rel("testdata/cases", strings.TrimSuffix(path, ".tar.gz"))
+		if name = filepath.ToSlash(name); !selected.MatchString(name) {
+			continue
+		}
 		if s, err := snapshot.Open(path); err == nil {
-			name := strings.TrimSuffix(strings.TrimPrefix(filepath.ToSlash(path), "testdata/cases/"), ".tar.gz")
 			out = append(out, recorded{name, s, askAll(s)})
 		}
 	}
 	return out
-})
+}
 
 // askAll asks about the pods, nodes and pools of a snapshot. The keys are such as "pod/shop/web".
 func askAll(s *snapshot.Snapshot) map[string]report.Report {

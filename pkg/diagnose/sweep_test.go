@@ -1,0 +1,63 @@
+package diagnose
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+)
+
+// The tests named TestSweep… check one property on every recorded bundle. They share the bundles and their reports.
+
+// swept are the cases, and the recordings of real programs and devices.
+var swept = sync.OnceValue(func() []recorded {
+	return slices.Concat(allRecorded(), openRecorded("testdata/programs/*.tar.gz"), openRecorded("testdata/devices/*.tar.gz"))
+})
+
+// keys are in the order in which askAll asks: a Removal simulates only the fixes of its first questions.
+func (b recorded) keys() []string {
+	kinds := []string{"pod", "nodepool", "node"}
+	rank := func(key string) int {
+		kind, _, _ := strings.Cut(key, "/")
+		return slices.Index(kinds, kind)
+	}
+	return slices.SortedFunc(maps.Keys(b.reports), func(x, y string) int { return cmp.Or(rank(x)-rank(y), cmp.Compare(x, y)) })
+}
+
+func sweepReports(visit func(at string, b recorded, r report.Report)) {
+	for _, b := range swept() {
+		for _, key := range b.keys() {
+			visit(b.name+" "+key, b, b.reports[key])
+		}
+	}
+}
+
+// asker returns a function that answers the question of a key of [askAll].
+func asker(s *snapshot.Snapshot) func(key string) (report.Report, error) {
+	o := Options{Removal: ReadRemoval(s, Options{})}
+	return func(key string) (report.Report, error) {
+		switch kind, name, _ := strings.Cut(key, "/"); kind {
+		case "node":
+			return Node(s, name, o)
+		case "nodepool":
+			return NodePool(s, name, o)
+		default:
+			namespace, name, _ := strings.Cut(name, "/")
+			return Pod(s, namespace, name, o)
+		}
+	}
+}
+
+// atLeast keeps a sweep from passing because it had nothing to check.
+func atLeast(t *testing.T, got, want int, what string) {
+	t.Helper()
+	t.Logf("%d %s", got, what)
+	if got < want && *onlyBundles == "" {
+		t.Errorf("only %d %s, want at least %d", got, what, want)
+	}
+}
