@@ -113,7 +113,7 @@ func howToSupply(g report.Gap) string {
 		return ""
 	case g.Failure == report.FailureTimeout && g.Detail == "":
 		return "the request timed out"
-	case g.Access == report.AccessPrivileged && g.Failure != report.FailureTimeout:
+	case g.Access == report.AccessPrivileged && g.Failure != report.FailureTimeout && (g.Failure != report.FailureUnreadable || g.Detail == ""):
 		return "needs --privileged"
 	case g.Detail != "":
 		return g.Detail

@@ -18,7 +18,7 @@ func (n *Node) readKernelLog() (kernlog.Log, error) {
 	log, err := n.parseLog("kernel.log")
 	path := "nodes/" + n.Name + "/kernel.log"
 	if err != nil {
-		n.Gaps.AddError(path, err, kernelLogTells, n.kernelLogFix(err))
+		n.noteKernelLogGap(path, err)
 		return kernlog.Log{}, err
 	}
 	if doubts := logDoubts(log); len(doubts) > 0 {

@@ -5,6 +5,9 @@ import (
 	"io/fs"
 	"strings"
 
+	"k8s.io/utils/ptr"
+
+	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
@@ -22,13 +25,21 @@ func KubeletFix(err error, endpoint string) string {
 	return ""
 }
 
-// kernelLogFix asks for a privileged node pod only where a plain one was there,
-// which every file of the node tells, and could not read the log.
-func (n *Node) kernelLogFix(err error) string {
-	if _, absent := fs.Stat(n.FS, "proc/meminfo"); absent == nil && snapshot.Reason(err) != snapshot.ReasonTimeout {
-		return "the debug pod with --privileged"
+// noteKernelLogGap asks for --privileged only where that can help: a plain debug pod ran, as every file of the node shows, and the
+// node is not in a user namespace, where syslog(2) is denied to every pod.
+func (n *Node) noteKernelLogGap(path string, err error) {
+	_, noDebugPod := fs.Stat(n.FS, "proc/meminfo")
+	rootless := n.Object != nil && ptr.Deref(n.Object.Status.NodeInfo.RunningInUserNamespace, false)
+	switch reason := snapshot.Reason(err); {
+	case noDebugPod != nil, reason == snapshot.ReasonTimeout:
+		n.Gaps.AddError(path, err, kernelLogTells, "the debug pod")
+	case rootless && reason == snapshot.ReasonForbidden:
+		n.Gaps.AddFailure(path, report.FailureUnreadable, "no pod can read it on a node in a user namespace", kernelLogTells, "dmesg on the node's host")
+	case reason == snapshot.ReasonUnreadable:
+		n.Gaps.AddError(path, err, kernelLogTells, "dmesg on the node")
+	default:
+		n.Gaps.AddError(path, err, kernelLogTells, "the debug pod with --privileged")
 	}
-	return "the debug pod"
 }
 
 // Briefly is the text of an error that follows from a file not read. A long
