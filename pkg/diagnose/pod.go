@@ -78,7 +78,7 @@ func podQuestion(c *facts.Pod, o Options) check.Question {
 		Run: func() []report.Finding {
 			found := check.Apply(podRules, c)
 			c.DoubtConfig(found)
-			return check.OfContainer(found, c.Only)
+			return found
 		},
 		Combine: check.Combiners(c, slices.Concat(presentCombiners, []check.Combiner[*facts.Pod]{withHistory}, podCombiners)),
 		Verify: func(findings []report.Finding) {
@@ -92,6 +92,14 @@ func podQuestion(c *facts.Pod, o Options) check.Question {
 			showLocalTime(c, d, o.Zone)
 		},
 	}
+}
+
+// onlyContainer narrows the findings to the container that was asked about. It follows the rules for which the other containers matter.
+func onlyContainer(c *facts.Pod, findings []report.Finding) []report.Finding {
+	if findings = check.OfContainer(findings, c.Only); len(findings) > 0 {
+		return findings
+	}
+	return coverage.EvidenceMissing.Combine(c, lifecycle.StillWaiting.Combine(c, nil))
 }
 
 func describePod(c *facts.Pod, findings []report.Finding, d *check.Draft) {

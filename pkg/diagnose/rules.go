@@ -32,7 +32,7 @@ var (
 // The rules that read other findings, in the order to apply them.
 var (
 	// presentCombiners complete what is known of a pod now, and podCombiners see its history too.
-	presentCombiners = []check.Combiner[*facts.Pod]{coverage.WeighCgroupV1, lifecycle.StillWaiting, coverage.EvidenceMissing, cpu.UnmeasuredQuota}
+	presentCombiners = []check.Combiner[*facts.Pod]{coverage.WeighCgroupV1, lifecycle.StillWaiting, coverage.EvidenceMissing, {Combine: onlyContainer}, cpu.UnmeasuredQuota}
 	podCombiners     = []check.Combiner[*facts.Pod]{coverage.PodUsage, coverage.NodePressure, memory.ShowUntiedKill, termination.SlowedStart, {Combine: entitle}}
 	nodeCombiners    = []check.Combiner[*facts.Node]{nodes.Healthy, nodes.SilentAfterOOM, coverage.NodeUsage}
 )

@@ -8,7 +8,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -68,19 +67,5 @@ func TestSettingBeforeCheckpoint(t *testing.T) {
 	}
 	if want := []report.Code{report.KubeletConfigInvalid, report.KubeletCheckpointInvalid}; !slices.Equal(codes, want) {
 		t.Errorf("%v, want %v", codes, want)
-	}
-}
-
-// What was not read is named, and nothing that was.
-func TestUnread(t *testing.T) {
-	b := bundletest.Recorded("numa4-k61/bundle", "mill", "one")(t)
-	b.Forget(b.Root("var/lib/kubelet"))
-	b.Forget(b.Root("sys/devices/system"))
-	b.ForgetTree()
-	b.Forget("nodes/" + b.Node + "/lscpu.txt")
-	findings := explainNode(b, Options{}).Findings
-	want := "its checkpoints, the machine's topology, which its configuration must match and its cgroups could not be read"
-	if i := check.Index(findings, report.EvidenceMissing); i < 0 || !strings.Contains(findings[i].Summary, want) {
-		t.Errorf("no finding says %q: %+v", want, findings)
 	}
 }

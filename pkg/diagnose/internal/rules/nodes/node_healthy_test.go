@@ -1,0 +1,21 @@
+package nodes
+
+import (
+	"testing"
+	"time"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+)
+
+func TestUnreadSources(t *testing.T) {
+	b := bundletest.Recorded("numa4-k61/bundle", "mill", "one")(t)
+	b.Forget(b.Root("var/lib/kubelet"))
+	b.Forget(b.Root("sys/devices/system"))
+	b.ForgetTree()
+	b.Forget("nodes/" + b.Node + "/lscpu.txt")
+	got := unreadSources(facts.NewNode(b.Open(), b.Node, time.Time{}))
+	if want := "its checkpoints, the machine's topology, which its configuration must match and its cgroups could not be read"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
