@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -47,6 +49,9 @@ func renamable(s *snapshot.Snapshot) (names []string) {
 	nodes, _ := s.Nodes()
 	for _, n := range nodes {
 		for _, taint := range n.Spec.Taints {
+			if slices.ContainsFunc(pods, func(p corev1.Pod) bool { return p.Namespace == taint.Key }) {
+				continue // a textual renaming would hit the namespace too
+			}
 			if !strings.Contains(taint.Key, "/") && taint.Key == strings.ToLower(taint.Key) || strings.Contains(taint.Key, "example") {
 				names = append(names, taint.Key)
 			}
