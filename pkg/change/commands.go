@@ -38,10 +38,16 @@ func OpenEditor(o Object) Steps { return on(Modifies, "edit", o) }
 
 // Rollout is "kubectl rollout restart", "undo" or "status".
 func Rollout(action string, o Object) Steps {
-	if action == "status" {
+	steps := on(Modifies, "rollout "+action, o)
+	switch action {
+	case "status":
 		return on(Reads, "rollout status", o)
+	case "undo": // the revision that it leaves becomes the previous one
+		return steps.UndoneBy(steps)
+	case "restart":
+		return steps.Irreversible("The pods that a restart replaces cannot be restored.")
 	}
-	return on(Modifies, "rollout "+action, o)
+	return steps
 }
 
 // Plugin is another command of this plugin.

@@ -2,6 +2,9 @@ package change
 
 import (
 	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
 
 	"sigs.k8s.io/yaml"
 )
@@ -71,4 +74,45 @@ func (s Steps) PatchText() string {
 		}
 	}
 	return ""
+}
+
+// Snippet is the first edit that belongs in a source, as YAML to paste there: the fields of a container if it changes only one,
+// and otherwise those below the pod template or the object. It is empty without such an edit.
+func (s Steps) Snippet() string {
+	i := slices.IndexFunc(s, func(step Step) bool { return step.InSource && len(step.Edits) > 0 })
+	if i < 0 {
+		return ""
+	}
+	e := s[i].Edits[0]
+	fields, into := decodeObject(e.Patch), e.Kind+" "+e.Name
+	if fields == nil {
+		return ""
+	}
+	if template := only(fields, "spec", "template"); template != nil {
+		fields, into = template, "the pod template"
+	} else if template := only(fields, "spec", "jobTemplate", "spec", "template"); template != nil {
+		fields, into = template, "the pod template"
+	}
+	if spec := only(fields, "spec"); len(spec) == 1 {
+		for _, list := range []string{"containers", "initContainers"} {
+			if items, _ := spec[list].([]any); len(items) == 1 {
+				fields, _ = items[0].(map[string]any)
+				into = fmt.Sprint("container ", fields["name"])
+				delete(fields, "name")
+			}
+		}
+	}
+	text, _ := yaml.JSONToYAML(encode(fields))
+	return "# merge into " + strings.Join(strings.Fields(into), " ") + "\n" + string(text)
+}
+
+// only is the object at a path, nil if there is anything beside that path.
+func only(fields map[string]any, path ...string) map[string]any {
+	for _, name := range path {
+		if len(fields) != 1 {
+			return nil
+		}
+		fields, _ = fields[name].(map[string]any)
+	}
+	return fields
 }

@@ -67,7 +67,7 @@ func Label(o Object, labels map[string]string) Steps {
 // RemoveFinalizers lets a deleted object go without its controller's cleanup.
 func RemoveFinalizers(o Object) Steps {
 	steps := MergePatch(o, Field(nil, "metadata", "finalizers"))
-	return steps.Making(Deletes, steps.Edits()...)
+	return steps.Making(Deletes, steps.Edits()...).Irreversible("The object is deleted at once, so its finalizers cannot be restored.")
 }
 
 // Cordon marks a node unschedulable.
@@ -82,17 +82,33 @@ func Uncordon(node string) Steps {
 
 // Taint adds a taint to a node.
 func Taint(node *corev1.Node, taint corev1.Taint) Steps {
-	return Kubectl(Modifies, "", "taint", "nodes", node.Name, taint.ToString()).
-		merging(Node(node.Name), Field(append(slices.Clone(node.Spec.Taints), taint), "spec", "taints"))
+	undo := tainting(node.Name, node.Spec.Taints, taint.Key+":"+string(taint.Effect)+"-")
+	return tainting(node.Name, append(slices.Clone(node.Spec.Taints), taint), taint.ToString()).UndoneBy(undo)
+}
+
+// tainting names single taints, where a patch would replace the list and with it the taints that controllers have set since.
+func tainting(node string, result []corev1.Taint, args ...string) Steps {
+	return Kubectl(Modifies, "", append([]string{"taint", "nodes", node}, args...)...).merging(Node(node), Field(result, "spec", "taints"))
 }
 
 // RemoveTaint removes a node's taints with a key, and with the effect if one is given.
 func RemoveTaint(node *corev1.Node, key string, effect corev1.TaintEffect) Steps {
-	left := slices.DeleteFunc(slices.Clone(node.Spec.Taints), func(t corev1.Taint) bool { return t.Key == key && (effect == "" || t.Effect == effect) })
+	var removed []string
+	left := slices.DeleteFunc(slices.Clone(node.Spec.Taints), func(t corev1.Taint) bool {
+		matches := t.Key == key && (effect == "" || t.Effect == effect)
+		if matches {
+			removed = append(removed, t.ToString())
+		}
+		return matches
+	})
 	if effect != "" {
 		key += ":" + string(effect)
 	}
-	return Kubectl(Modifies, "", "taint", "nodes", node.Name, key+"-").merging(Node(node.Name), Field(left, "spec", "taints"))
+	steps := tainting(node.Name, left, key+"-")
+	if len(removed) == 0 {
+		return steps
+	}
+	return steps.UndoneBy(tainting(node.Name, node.Spec.Taints, removed...))
 }
 
 // Scale sets the replicas of a workload.

@@ -198,8 +198,11 @@ func SetResources(o Object, r Resources) Steps {
 
 // Resize changes a running pod in place.
 func Resize(pod Object, r Resources) Steps {
-	e := Edit{Object: pod, Subresource: "resize", Type: TypeStrategic, Patch: encode(Field(r.Spec(), "spec"))}
-	return on(Modifies, "patch", pod, "--subresource", "resize", "-p", string(e.Patch)).Making(Modifies, e)
+	return resize(Edit{Object: pod, Subresource: "resize", Type: TypeStrategic, Patch: encode(Field(r.Spec(), "spec"))})
+}
+
+func resize(e Edit) Steps {
+	return on(Modifies, "patch", e.Object, "--subresource", "resize", "-p", string(e.Patch)).Making(Modifies, e)
 }
 
 // Copy creates an object under another name, with a strategic patch applied. The original stays, so nothing is lost if the

@@ -25,6 +25,16 @@ type Step struct {
 	Output string
 	// Edits are what the step changes. A step that cannot be simulated has none.
 	Edits []Edit
+	// InSource: the edits are made in the chart, manifest or custom resource that their object comes from.
+	InSource bool
+
+	// Undo, Final and Transient describe a step whose undo does not follow from its edits. Undo takes it back, Final says in a
+	// sentence what nothing can, and a Transient step changes no setting.
+	Undo      Steps
+	Final     string
+	Transient bool
+	// Confirm is set on a destructive step. It only reads, and shows whether the step is needed.
+	Confirm Steps
 }
 
 // Steps are run in order. Every constructor returns Steps, so that results join with Then.
@@ -59,6 +69,30 @@ func (s Steps) Making(effect Effect, edits ...Edit) Steps {
 	return s.withLast(func(last *Step) { last.Effect, last.Edits = effect, edits })
 }
 
+// UndoneBy declares what takes the last step back.
+func (s Steps) UndoneBy(undo Steps) Steps { return s.withLast(func(last *Step) { last.Undo = undo }) }
+
+// Irreversible says in a sentence what cannot be restored after the last step.
+func (s Steps) Irreversible(why string) Steps {
+	return s.withLast(func(last *Step) { last.Final = why })
+}
+
+// Transient declares that the last step leaves nothing to restore, as the restart of a service does.
+func (s Steps) Transient() Steps { return s.withLast(func(last *Step) { last.Transient = true }) }
+
+// Destructive declares that the last step should run only for a cause that is certain, and how to confirm that cause.
+func (s Steps) Destructive(confirm Steps) Steps {
+	return s.withLast(func(last *Step) { last.Confirm = confirm })
+}
+
+// Confirmation is what confirms the need for the destructive steps. It is empty if there are none.
+func (s Steps) Confirmation() (confirm Steps) {
+	for _, step := range s {
+		confirm = append(confirm, step.Confirm...)
+	}
+	return confirm
+}
+
 func (s Steps) withLast(update func(*Step)) Steps {
 	s = slices.Clone(s)
 	if len(s) > 0 {
@@ -73,6 +107,11 @@ func (s Steps) Manual() Steps {
 		return Steps{{Effect: s.Effect(), Edits: edits}}
 	}
 	return nil
+}
+
+// InSource is [Steps.Manual] for edits that belong in the source of their object, see [Steps.Snippet].
+func (s Steps) InSource() Steps {
+	return s.Manual().withLast(func(last *Step) { last.InSource = true })
 }
 
 // Edits are those of all steps, in the order to apply.

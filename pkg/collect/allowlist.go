@@ -163,12 +163,30 @@ func filter(name string, value any, parent map[string]any, program *settings) an
 		return append(sizing(list), program.flags(list)...)
 	case (name == "env" || name == "sizing-env") && isList:
 		return redactEnv(list, program, name == "env")
+	case name == "writers" && isList:
+		return specWriters(list)
 	case name == "topology":
 		return redactAttributes(value)
 	case name == "annotations":
 		return redactAnnotations(value)
 	}
 	return nil
+}
+
+// specWriters reduces managedFields to the managers of the spec. The fields themselves would repeat the names of all variables.
+func specWriters(entries []any) any {
+	var out []any
+	for _, item := range entries {
+		entry, _ := item.(map[string]any)
+		fields, _ := entry["fieldsV1"].(map[string]any)
+		if manager, ok := entry["manager"].(string); ok && fields["f:spec"] != nil && entry["subresource"] == nil {
+			out = append(out, map[string]any{"manager": mask.Text(manager), "fieldsV1": map[string]any{"f:spec": map[string]any{}}})
+		}
+	}
+	if len(out) == 0 {
+		return nil
+	}
+	return out
 }
 
 func redactAnnotations(value any) any {

@@ -201,7 +201,7 @@ func TestAllowlistNamesExist(t *testing.T) {
 			if word[0] == '+' {
 				name = word[1:]
 			}
-			if words[name] == nil && !slices.Contains([]string{"", "mask", "annotations", "sizing", "env", "sizing-env", "path", "empty", "stock", "topology"}, name) {
+			if words[name] == nil && !slices.Contains([]string{"", "mask", "annotations", "sizing", "env", "sizing-env", "path", "empty", "stock", "topology", "writers"}, name) {
 				t.Errorf("%s: %s", section, word)
 			}
 		}

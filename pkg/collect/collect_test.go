@@ -286,7 +286,7 @@ func TestCostDoesNotGrow(t *testing.T) {
 	}
 	small, smallBytes := cost(10)
 	large, largeBytes := cost(1000)
-	if small != 12 || large != small || largeBytes != smallBytes {
+	if small != 13 || large != small || largeBytes != smallBytes {
 		t.Errorf("%d requests and %d bytes of 10 nodes, %d and %d of 1000", small, smallBytes, large, largeBytes)
 	}
 	t.Logf("%d requests, %d bytes", large, largeBytes)
@@ -302,6 +302,7 @@ func TestRefusedSources(t *testing.T) {
 		{"/api/v1/namespaces/default/events", "cluster/events.json", "list events in namespace default"},
 		{"/api/v1/namespaces/shop/limitranges", "cluster/limitranges.json", "list limitranges in namespace shop"},
 		{"/api/v1/namespaces/shop/resourcequotas", "cluster/resourcequotas.json", "list resourcequotas in namespace shop"},
+		{"/apis/autoscaling/v2/namespaces/shop/horizontalpodautoscalers", "cluster/horizontalpodautoscalers.json", "list horizontalpodautoscalers in namespace shop"},
 		{"/api/v1/nodes/n1/proxy/configz", "nodes/n1/configz.json", "get nodes/proxy"},
 		{"/api/v1/nodes/n1/proxy/stats/summary", "nodes/n1/stats-summary.json", "get nodes/proxy"},
 		{"/api/v1/nodes/n1/proxy/metrics/cadvisor", "nodes/n1/metrics-cadvisor.txt", "get nodes/proxy"},

@@ -14,8 +14,18 @@ import (
 // rulesReviews is the list of what the user may do, with one item per namespace.
 const rulesReviews = "selfsubjectrulesreviews.authorization.k8s.io"
 
-// policies are the resources by which admission limits a pod's requests and limits.
-var policies = []string{"limitranges", "resourcequotas"}
+const hpas = "horizontalpodautoscalers"
+
+// policies are the resources that limit a pod's requests and limits, or react to a change of them.
+var policies = []string{"limitranges", "resourcequotas", hpas}
+
+// groupPath is the path of a policy's API group.
+func groupPath(resource string) string {
+	if resource == hpas {
+		return "/apis/autoscaling/v2/"
+	}
+	return "/api/v1/"
+}
 
 // namespace reads in the background what a fix for a pod in the namespace is checked against.
 func (c *collector) namespace(ctx context.Context, name string) {
@@ -27,7 +37,7 @@ func (c *collector) namespace(ctx context.Context, name string) {
 
 // policy lists a resource in one namespace, in the background.
 func (c *collector) policy(ctx context.Context, resource, namespace string) {
-	path := "/api/v1/namespaces/" + url.PathEscape(namespace) + "/" + resource
+	path := groupPath(resource) + "namespaces/" + url.PathEscape(namespace) + "/" + resource
 	if segments(namespace) != nil || c.wasListed(resource) || !c.first(path) {
 		return
 	}
@@ -41,7 +51,7 @@ func (c *collector) policy(ctx context.Context, resource, namespace string) {
 // allPolicies lists them in all namespaces at once. If that fails, policy tries each namespace that matters.
 func (c *collector) allPolicies(ctx context.Context) {
 	for _, resource := range policies {
-		if c.list(ctx, resource, "/api/v1/"+resource, nil, own) == nil {
+		if c.list(ctx, resource, groupPath(resource)+resource, nil, own) == nil {
 			c.settle(resource, nil)
 		}
 	}

@@ -16,10 +16,30 @@ import (
 // owners reads a pod's owner chain, whose templates and update strategies decide whether a fix reaches the pod.
 func (c *collector) owners(ctx context.Context, pod *metav1.ObjectMeta) {
 	c.controllerOf(ctx, pod)
+	c.vpaOf(ctx, pod)
 	// The pod's name and labels lead to its Deployment even if the ReplicaSet cannot be read.
 	if ref, owned := workload.Of(pod); owned {
 		c.owner(ctx, ref)
 	}
+}
+
+// vpaOf reads in the background the VerticalPodAutoscaler that has set a pod's resources. One that was deleted is no gap.
+func (c *collector) vpaOf(ctx context.Context, pod *metav1.ObjectMeta) {
+	const resource = "verticalpodautoscalers"
+	name, _ := workload.VPAUpdates(pod)
+	path := "/apis/autoscaling.k8s.io/v1/namespaces/" + url.PathEscape(pod.Namespace) + "/" + resource + "/" + url.PathEscape(name)
+	if name == "" || segments(pod.Namespace, name) != nil || !c.first(path) {
+		return
+	}
+	c.work.Go(func() {
+		data, err := c.client.get(ctx, path, nil)
+		if err == nil {
+			err = c.keepAsked(resource, types.NamespacedName{Namespace: pod.Namespace, Name: name}, data)
+		}
+		if err != nil && !hasStatus(err, http.StatusNotFound) {
+			c.gap("cluster/"+resource+".json", err, "get "+resource+".autoscaling.k8s.io in namespace "+pod.Namespace)
+		}
+	})
 }
 
 // controllerOf reads the controller of an object if it is of a built-in kind.

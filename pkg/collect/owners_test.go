@@ -34,11 +34,15 @@ func ownedServer(t *testing.T) *server {
 	s.pod("api-5d4-x", "n1")
 	by("pods", "apps/v1", "ReplicaSet", "api-5d4")
 	last("pods")["labels"] = map[string]string{"pod-template-hash": "5d4"}
+	last("deployments")["managedFields"] = []any{map[string]any{"manager": "hush", "subresource": "status"},
+		map[string]any{"manager": "argocd-controller", "fieldsV1": map[string]any{"f:spec": map[string]any{"f:hush": map[string]any{}}}}}
+	s.add("verticalpodautoscalers", "shop", "sizer", map[string]any{"status": map[string]any{"conditions": "hush"}})
 	s.add("cronjobs", "shop", "report", map[string]any{"spec": map[string]any{"jobTemplate": map[string]any{"spec": spec}}})
 	s.add("jobs", "shop", "report-1", map[string]any{"spec": spec})
 	by("jobs", "batch/v1", "CronJob", "report")
 	s.pod("report-1-x", "n1")
 	by("pods", "batch/v1", "Job", "report-1")
+	last("pods")["annotations"] = map[string]string{"vpaUpdates": "Pod resources updated by sizer: container 0: memory request"}
 	for _, resource := range policies {
 		s.add(resource, "shop", "ours", nil)
 		s.add(resource, "bank", "theirs", nil)
@@ -71,8 +75,8 @@ func TestOwnersAndPolicies(t *testing.T) {
 		request Request
 		want    map[string]string
 	}{
-		"pod of a Deployment": {podRequest("api-5d4-x"), map[string]string{"replicasets": "api-5d4", "deployments": "api", "jobs": "", "limitranges": "ours", "resourcequotas": "ours"}},
-		"pod of a CronJob":    {podRequest("report-1-x"), map[string]string{"jobs": "report-1", "cronjobs": "report", "deployments": ""}},
+		"pod of a Deployment": {podRequest("api-5d4-x"), map[string]string{"replicasets": "api-5d4", "deployments": "api", "jobs": "", "limitranges": "ours", "resourcequotas": "ours", hpas: "ours"}},
+		"pod of a CronJob":    {podRequest("report-1-x"), map[string]string{"jobs": "report-1", "cronjobs": "report", "deployments": "", "verticalpodautoscalers": "sizer"}},
 		"Job":                 {Request{Select: selection("job/report-1")}, map[string]string{"cronjobs": "report", "limitranges": "ours"}},
 		"scan -n":             {Request{Census: &Census{Pods: &workload.Selection{Namespace: "shop"}}}, map[string]string{"resourcequotas": "ours"}},
 		"scan -A":             {Request{Census: &Census{Pods: &workload.Selection{}}}, map[string]string{"resourcequotas": "theirs ours"}},
@@ -83,6 +87,13 @@ func TestOwnersAndPolicies(t *testing.T) {
 				t.Errorf("%s: %s are %q, want %q", name, resource, got, want)
 			}
 		}
+	}
+}
+
+func TestWritersOfASpecAreKept(t *testing.T) {
+	list, err := ownedServer(t).collect(t, podRequest("api-5d4-x")).Deployments()
+	if err != nil || len(list) != 1 || len(list[0].ManagedFields) != 1 || list[0].ManagedFields[0].Manager != "argocd-controller" {
+		t.Errorf("%+v, %v", list, err)
 	}
 }
 

@@ -65,7 +65,6 @@ var cluster = []struct{ resource, path string }{
 var forPlan = []struct{ resource, path string }{
 	{"statefulsets", "/apis/apps/v1/statefulsets"},
 	{"limitranges", "/api/v1/limitranges"},
-	{"horizontalpodautoscalers", "/apis/autoscaling/v2/horizontalpodautoscalers"},
 	{kubeletstats.PodMetrics, "/apis/metrics.k8s.io/v1beta1/pods"},
 }
 
@@ -84,6 +83,9 @@ func (c *collector) removal(ctx context.Context, want Request) {
 		}
 		return
 	}
+	var part sync.WaitGroup
+	defer part.Wait()
+	part.Go(func() { _ = c.whole(ctx, hpas, groupPath(hpas)+hpas, "") }) // one would undo a fix that adds a replica
 	autoscaled := c.autoscaler(ctx)
 	old := version == withProvisioners
 	if !served && !old && !autoscaled {
@@ -93,8 +95,6 @@ func (c *collector) removal(ctx context.Context, want Request) {
 		}
 		return
 	}
-	var part sync.WaitGroup
-	defer part.Wait()
 	for _, list := range cluster {
 		if list.resource == "pods" && c.counting != nil {
 			part.Go(func() { c.count(ctx, true) })
@@ -182,7 +182,7 @@ func rightToList(resource string) string {
 		right += "." + group
 	}
 	switch resource {
-	case "pods", "persistentvolumeclaims", "poddisruptionbudgets", "deployments", "daemonsets", "horizontalpodautoscalers", kubeletstats.PodMetrics:
+	case "pods", "persistentvolumeclaims", "poddisruptionbudgets", "deployments", "daemonsets", hpas, kubeletstats.PodMetrics:
 		right += " of all namespaces"
 	}
 	return right

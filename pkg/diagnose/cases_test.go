@@ -215,7 +215,9 @@ func leaves(v any_, out []string) []string {
 	switch v := v.(type) {
 	case map[string]any_:
 		for k, item := range v {
-			out = leaves(item, append(out, oneSpelling(k)))
+			if k != "undo" { // it has the old values
+				out = leaves(item, append(out, oneSpelling(k)))
+			}
 		}
 	case []any_:
 		for _, item := range v {

@@ -13,6 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
 	"github.com/noderes/kubectl-noderes/pkg/internal/debugpod"
+	"github.com/noderes/kubectl-noderes/pkg/internal/mask"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -102,6 +103,8 @@ func TestEveryFixIsSafeToPaste(t *testing.T) {
 					t.Errorf("%s: %s: unchecked without a reason: %+v", at, f.Code, m.Check)
 				case m.Steps.Runnable() && m.Steps.Effect() == change.Deletes && m.Caution == "":
 					t.Errorf("%s: %s: deletes without a warning: %s", at, f.Code, m.Command)
+				case len(m.Edits) > 0 && m.Undo == nil:
+					t.Errorf("%s: %s: edits without an undo: %s", at, f.Code, m.Summary)
 				case strings.Contains(m.Command, "replace --force"):
 					t.Errorf("%s: %s: %s", at, f.Code, m.Command)
 				}
@@ -115,6 +118,31 @@ func TestEveryFixIsSafeToPaste(t *testing.T) {
 	})
 	if withEdits < 200 {
 		t.Errorf("only %d fixes have edits", withEdits)
+	}
+}
+
+func TestEveryAnswerCanBeUndoneOrWarns(t *testing.T) {
+	withCommand := 0
+	eachReport(t, func(at string, r report.Report) {
+		fix := r.Answer.Fix
+		if fix == nil || len(fix.Edits) == 0 && fix.Undo == nil {
+			return
+		}
+		switch u := fix.Undo; {
+		case u == nil, u.Command == "" && len(u.Edits) == 0 && u.Irreversible == "":
+			t.Errorf("%s: no undo for %s", at, fix.Summary)
+		case u.Irreversible != "" && len(fix.Cautions) == 0:
+			t.Errorf("%s: irreversible without a warning: %s", at, u.Irreversible)
+		case fix.Command == "" && u.Command != "":
+			t.Errorf("%s: a command undoes a fix that has none: %s", at, u.Command)
+		case strings.Contains(u.Command, mask.Masked):
+			t.Errorf("%s: writes a masked value: %s", at, u.Command)
+		case u.Command != "":
+			withCommand++
+		}
+	})
+	if withCommand < 100 {
+		t.Errorf("only %d fixes have a command that undoes them", withCommand)
 	}
 }
 

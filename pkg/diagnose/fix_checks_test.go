@@ -94,4 +94,23 @@ func TestFixChecksWarnOfHelmInAPlan(t *testing.T) {
 	if i := slices.IndexFunc(r.Plan.Steps, editsSessions); i < 0 || !r.Plan.Steps[i].Warnings.Has(report.CautionReverted) {
 		t.Errorf("no step warns that Helm reverts the change: %+v", r.Plan.Steps)
 	}
+	for _, step := range r.Plan.Steps {
+		if len(step.Edits) > 0 && (step.Undo == nil || step.Undo.Command == "" && step.Undo.Irreversible == "") {
+			t.Errorf("no undo for %s", step.Summary)
+		}
+	}
+}
+
+func TestFixChecksMoveTheBoundsOfAnHPA(t *testing.T) {
+	r, err := Node(bundletest.OpenTestBundle(t, "testdata/cases/fix-pdb-under-hpa/bundle.tar.gz"), "k1", Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	fix := r.Answer.Fix
+	if len(fix.Edits) != 1 || fix.Edits[0].Kind != "HorizontalPodAutoscaler" || fix.Check.Outcome != report.Clears {
+		t.Fatalf("fix %+v", fix)
+	}
+	if got, back := string(fix.Edits[0].Patch), string(fix.Undo.Edits[0].Patch); got != `{"spec":{"maxReplicas":3,"minReplicas":3}}` || back != `{"spec":{"maxReplicas":2,"minReplicas":1}}` {
+		t.Errorf("patch %s, undo %s", got, back)
+	}
 }

@@ -14,14 +14,14 @@ import (
 )
 
 // settleFixes is the last step for the fixes of every report, after verifyPod and verifyRemoval: each remedy with
-// edits gets an outcome and the permissions that the user lacks, and one that failed loses its steps.
+// edits gets an outcome, an undo and the permissions that the user lacks, and one that failed loses its steps.
 func settleFixes(s *snapshot.Snapshot, findings []report.Finding) {
 	verifyPod(nil, findings) // reports of nodes and whatif have fixes for pods too
 	access := sync.OnceValue(func() facts.Access { return facts.ReadAccess(s) })
 	for i := range findings {
 		remedies := slices.Clone(findings[i].Remedies) // findings can share them
 		for j, r := range remedies {
-			switch {
+			switch r = facts.CheckReplicas(s, r); {
 			case check.Failed(r):
 				r = report.Remedy{Summary: r.Summary, Check: r.Check}
 			case r.Check != nil && r.Check.Reason == reasonPoolFromFile: // the snapshot does not have what it edits
@@ -34,9 +34,14 @@ func settleFixes(s *snapshot.Snapshot, findings []report.Finding) {
 				}
 				r.Check = &outcome
 			}
-			if r.Steps.Runnable() && r.Steps.Effect() == change.Deletes && len(r.Cautions.Essential()) == 0 {
+			if r.Steps.Runnable() && r.Steps.Effect() == change.Deletes && !r.Cautions.Risky() {
 				r.Warn(report.CautionDataLoss, "This command deletes objects, with their status and logs.")
 			}
+			before := s
+			if r.Check != nil && r.Check.Reason == reasonPoolFromFile {
+				before = nil // the cluster's NodePool does not have the file's values
+			}
+			r.Undo, r.Cautions = facts.NewUndoer(before).Undo(r.Steps, r.Cautions)
 			remedies[j] = check.Spelled(r)
 		}
 		findings[i].Remedies = remedies

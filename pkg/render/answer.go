@@ -50,12 +50,27 @@ func (p *page) answer(r report.Report, others ...report.Metadata) {
 		p.prose(0, p.palette.strong, kindNoun(r.Kind)+" "+qualified(r.Metadata.Namespace, r.Metadata.Name)+": nothing is known")
 		return
 	}
-	for a, causes := *r.Answer, mostCauses; ; {
+	text := p.fitted(*r.Answer, r, others)
+	if fix := r.Answer.Fix; fix != nil && fix.YAML != "" && p.style.Width >= answerWidth && p.rows(text) > screenLines {
+		a, short := *r.Answer, *fix
+		short.YAML, short.Summary = "", fix.Summary+" Add -o patch for the change as YAML."
+		a.Fix = &short
+		text = p.fitted(a, r, others)
+	}
+	p.out.WriteString(text)
+}
+
+// fitted is an answer without the rows that make it too long for a screen.
+func (p *page) fitted(a report.Answer, r report.Report, others []report.Metadata) string {
+	for causes := mostCauses; ; {
 		q := page{style: p.style, palette: p.palette}
 		q.answerWith(a, r, others, causes)
 		text, most := q.out.String(), mostLines
-		if a.More > 0 || r.Pool != nil {
+		if a.More > 0 || r.Pool != nil || a.Fix != nil && a.Fix.YAML != "" {
 			most = screenLines
+		}
+		if a.Fix != nil && a.Fix.Cautions.Has(report.CautionRollout, report.CautionNoUndo) { // so common that it displaces no figure
+			most = min(most+2, screenLines)
 		}
 		overflows := p.rows(text) > screenLines
 		fits := p.style.Width < answerWidth || strings.Count(text, "\n") <= most && !overflows
@@ -79,8 +94,7 @@ func (p *page) answer(r report.Report, others ...report.Metadata) {
 		default:
 			text = withoutBlankLines(text, p.rows(text)-screenLines)
 		}
-		p.out.WriteString(text)
-		return
+		return text
 	}
 }
 
@@ -295,6 +309,9 @@ func (p *page) fix(f report.Fix) {
 	p.labelled(2, "Fix", labelCells, p.palette.plain, f.Summary)
 	for _, line := range commandLines(f.Command, p.style.commandWidth(4)) {
 		p.line(4, p.palette.command, Escape(line))
+	}
+	for line := range strings.Lines(f.YAML) {
+		p.line(4, p.palette.command, Escape(strings.TrimSuffix(line, "\n")))
 	}
 	p.labelled(2, "Warning", labelCells, p.palette.doubtful, strings.TrimSpace(f.Caution+" "+ForbiddenText(f.Check)))
 	if f.Check != nil && f.Check.Reason != report.NotSimulated {

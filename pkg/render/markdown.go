@@ -31,9 +31,11 @@ func Markdown(w io.Writer, reports []report.Report) error {
 					lines = append(lines, Escape(line)+"\n")
 				}
 				fence(&b, "sh", strings.Join(lines, ""))
+				fence(&b, "yaml", escapeLines(a.Fix.YAML))
 				if c := a.Fix.Check; c != nil {
 					b.WriteString("\n**Checked:** " + markdownText(strings.TrimSpace(CheckText(*c)+" "+ForbiddenText(c))) + "\n")
 				}
+				markdownUndo(&b, "Undo", a.Fix.Undo)
 			}
 			b.WriteString("\n**Evidence:** " + markdownText(strings.TrimSpace(ConfidenceText(a.Confidence, a.CauseConfidence)+": "+a.Proof+" "+bracketed(string(a.Code)))) + "\n")
 		}

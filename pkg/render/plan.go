@@ -62,6 +62,7 @@ func planPage(r report.Report, s Style, wide, withPools bool) *page {
 			for _, line := range commandLines(step.Command, p.style.commandWidth(2)) {
 				p.line(2, p.palette.command, Escape(line))
 			}
+			p.undo(2, len("Undo")+gap, step.Undo)
 		}
 	}
 	if len(plan.Kept) > 0 {

@@ -32,6 +32,7 @@ func PlanMarkdown(w io.Writer, r report.Report) error {
 		if len(lines) > 0 {
 			fence(&b, "sh", fmt.Sprintf("# Step %d\n%s", i+1, strings.Join(lines, "\n")))
 		}
+		markdownUndo(&b, fmt.Sprint("Undo of step ", i+1), step.Undo)
 	}
 	if len(plan.Kept) > 0 {
 		b.WriteString("\n<details><summary>Why the other nodes stay</summary>\n")

@@ -46,6 +46,20 @@ type Fix struct {
 	// Settings are those of [Remedy].
 	Settings []Setting `json:"settings,omitempty"`
 	Check    *Check    `json:"check,omitempty"`
+	// YAML is the change as a block to paste into the chart's values, the manifest or the custom resource that Summary names.
+	YAML string `json:"yaml,omitempty"`
+	Undo *Undo  `json:"undo,omitempty"`
+}
+
+// Undo takes a fix back. It has Command or Edits, Irreversible, or both if only a part can be restored.
+type Undo struct {
+	// Command restores the old values. A fix without a command has only Edits.
+	Command string        `json:"command,omitempty"`
+	Edits   []change.Edit `json:"edits,omitempty"`
+	// Condition says when Command is right, if it is not always.
+	Condition string `json:"condition,omitempty"`
+	// Irreversible says what cannot be restored, and why.
+	Irreversible string `json:"irreversible,omitempty"`
 }
 
 // Cap lowers the confidence to at most the given one.

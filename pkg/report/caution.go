@@ -17,12 +17,15 @@ const (
 	CautionAvailability CautionKind = "Availability" // can cause downtime, or removes a protection against it
 	CautionPrecondition CautionKind = "Precondition" // works only under a condition, or with a further step
 	CautionSideEffect   CautionKind = "SideEffect"   // is a trade-off, or affects more than the subject
+	CautionRollout      CautionKind = "Rollout"      // replaces the pods of a workload, as any change of its template does
+	CautionNoUndo       CautionKind = "NoUndo"       // cannot be taken back, or not from the data that was read
 	CautionNote         CautionKind = "Note"         // background that is safe to skip
 )
 
 // CautionKinds lists the kinds, the most severe first.
 func CautionKinds() []CautionKind {
-	return []CautionKind{CautionDataLoss, CautionReverted, CautionOverwrite, CautionRestart, CautionAvailability, CautionPrecondition, CautionSideEffect, CautionNote}
+	return []CautionKind{CautionDataLoss, CautionReverted, CautionOverwrite, CautionRestart, CautionAvailability, CautionPrecondition, CautionSideEffect,
+		CautionRollout, CautionNoUndo, CautionNote}
 }
 
 // Rank is 0 for the most severe kind.
@@ -72,6 +75,11 @@ func (c Cautions) Essential() Cautions {
 		}
 	}
 	return out
+}
+
+// Risky reports whether a caution is a reason to prefer another fix. A rollout or a missing undo is not: most fixes have them.
+func (c Cautions) Risky() bool {
+	return slices.ContainsFunc(c, func(one Caution) bool { return one.Kind.Rank() < CautionRollout.Rank() })
 }
 
 // Texts returns the text of each caution.

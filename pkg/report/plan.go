@@ -87,6 +87,8 @@ type PlanStep struct {
 	Cautions []string      `json:"cautions,omitempty"`
 	Command  string        `json:"command,omitempty"`
 	Edits    []change.Edit `json:"edits,omitempty"`
+	// Undo restores the state after the step before.
+	Undo *Undo `json:"undo,omitempty"`
 	// After is the size of all NodePools once this step and those before it have settled, and Saves the difference to the step before.
 	After PlanSize `json:"after"`
 	Saves PlanSize `json:"saves"`

@@ -225,6 +225,8 @@ type Remedy struct {
 	Intent any `json:"-"`
 	// Check is set on every remedy that has edits.
 	Check *Check `json:"check,omitempty"`
+	// Undo is set on every remedy whose steps change something.
+	Undo *Undo `json:"undo,omitempty"`
 }
 
 // Setting is a flag or a configuration key of the program in a container.

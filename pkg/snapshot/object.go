@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	appsv1 "k8s.io/api/apps/v1"
+	autoscalingv2 "k8s.io/api/autoscaling/v2"
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
@@ -142,6 +143,11 @@ func (s *Snapshot) Jobs() ([]batchv1.Job, error) { return s.jobs() }
 
 // CronJobs reads cluster/cronjobs.json.
 func (s *Snapshot) CronJobs() ([]batchv1.CronJob, error) { return s.cronJobs() }
+
+// HorizontalPodAutoscalers reads cluster/horizontalpodautoscalers.json.
+func (s *Snapshot) HorizontalPodAutoscalers() ([]autoscalingv2.HorizontalPodAutoscaler, error) {
+	return s.hpas()
+}
 
 // LimitRanges reads cluster/limitranges.json.
 func (s *Snapshot) LimitRanges() ([]corev1.LimitRange, error) { return s.limitRanges() }

@@ -28,6 +28,7 @@ import (
 	"sync"
 
 	appsv1 "k8s.io/api/apps/v1"
+	autoscalingv2 "k8s.io/api/autoscaling/v2"
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
@@ -56,6 +57,7 @@ type Snapshot struct {
 	statefulSets func() ([]appsv1.StatefulSet, error)
 	jobs         func() ([]batchv1.Job, error)
 	cronJobs     func() ([]batchv1.CronJob, error)
+	hpas         func() ([]autoscalingv2.HorizontalPodAutoscaler, error)
 	limitRanges  func() ([]corev1.LimitRange, error)
 	quotas       func() ([]corev1.ResourceQuota, error)
 	pdbs         func() ([]policyv1.PodDisruptionBudget, error)
@@ -165,6 +167,7 @@ func newSnapshot(t tree, lim limits) (*Snapshot, error) {
 	s.statefulSets = objects[appsv1.StatefulSet](s, "statefulsets", appsv1.SchemeGroupVersion, "StatefulSet")
 	s.jobs = objects[batchv1.Job](s, "jobs", batchv1.SchemeGroupVersion, "Job")
 	s.cronJobs = objects[batchv1.CronJob](s, "cronjobs", batchv1.SchemeGroupVersion, "CronJob")
+	s.hpas = objects[autoscalingv2.HorizontalPodAutoscaler](s, "horizontalpodautoscalers", autoscalingv2.SchemeGroupVersion, "HorizontalPodAutoscaler")
 	s.limitRanges = objects[corev1.LimitRange](s, "limitranges", corev1.SchemeGroupVersion, "LimitRange")
 	s.quotas = objects[corev1.ResourceQuota](s, "resourcequotas", corev1.SchemeGroupVersion, "ResourceQuota")
 	s.pdbs = objects[policyv1.PodDisruptionBudget](s, "poddisruptionbudgets", policyv1.SchemeGroupVersion, "PodDisruptionBudget")

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -39,6 +40,8 @@ type setUp struct {
 	outcome, reason string
 	// edit is "Kind/name patch" of the only edit of a fix without a command, and where a part of its summary.
 	edit, where string
+	// warns is a part of the fix's cautions.
+	warns string
 }
 
 const (
@@ -71,6 +74,12 @@ func limitRange(item string) string {
 
 func quota(spec string) string {
 	return `{apiVersion: v1, kind: ResourceQuota, metadata: {name: team}, spec: {` + spec + `}}`
+}
+
+// hpa has no metrics here, so its controller only enforces the bounds.
+func hpa(bounds string) string {
+	return `{apiVersion: autoscaling/v2, kind: HorizontalPodAutoscaler, metadata: {name: web}, spec: {` + bounds + `, scaleTargetRef: {apiVersion: apps/v1, kind: Deployment, name: web},` +
+		` metrics: [{type: Resource, resource: {name: memory, target: {type: Utilization, averageUtilization: 50}}}]}}`
 }
 
 func setUps() map[string]setUp {
@@ -125,6 +134,9 @@ func setUps() map[string]setUp {
 		"node-host-port": {nodeMemory: "800Mi", portTaken: true, limit: "800Mi", reason: "NodeAllocatable",
 			workload: apps("Deployment", "", recreate, `{limits: {memory: 256Mi}}, ports: [{containerPort: 8080, hostPort: 8080}]`)},
 
+		"hpa-request": {policy: hpa("maxReplicas: 3"), workload: deployment, after: rollOutAgain, limit: "1Gi", warns: "128Mi per pod instead of 64Mi"},
+		"argo-cd-by-label": {workload: deployment, edit: "Deployment/web " + templated, where: "Argo CD",
+			before: `kubectl patch deploy/web --field-manager=argocd-controller -p '{"spec":{"revisionHistoryLimit":5}}'`},
 		"helm-label": managed(`labels: {app.kubernetes.io/managed-by: Helm},`, "Helm release"),
 		"helm":       managed(`annotations: {meta.helm.sh/release-name: shop},`, "values of Helm release shop"),
 		"argo-cd":    managed(`annotations: {argocd.argoproj.io/tracking-id: "shop:apps/Deployment:shop/web"},`, "Argo CD Application shop"),
@@ -142,11 +154,12 @@ var roles = map[string]string{
 
 // printedFix is answer.fix of a report.
 type printedFix struct {
-	Summary, Command string
-	Edits            []struct {
-		Kind, Name string
-		Patch      json.RawMessage
+	Summary, Command, Caution string
+	Edits                     []struct {
+		Kind, Name, Type string
+		Patch            json.RawMessage
 	}
+	Undo  struct{ Command, Irreversible string }
 	Check struct {
 		Outcome, Reason string
 		Passed          []string
@@ -154,8 +167,10 @@ type printedFix struct {
 }
 
 // TestFixOutcome pastes the first fix into a shell, and judges it by the pods that the real controllers, admission and scheduler produce.
+// Then it pastes the undo.
 func TestFixOutcome(t *testing.T) {
 	h := startHungry(t)
+	t.Run("pdb-under-hpa", h.replicaOutlastsTheHPA)
 	for name, s := range setUps() {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -188,6 +203,9 @@ func TestFixOutcome(t *testing.T) {
 			if slices.Contains(fix.Check.Passed, "kubeletManagers") {
 				t.Errorf("passed %v, but no kubelet runs here", fix.Check.Passed)
 			}
+			if !strings.Contains(fix.Caution, s.warns) {
+				t.Errorf("the warning %q lacks %q", fix.Caution, s.warns)
+			}
 			if s.limit == "" {
 				s.wantsNoCommand(t, fix)
 				return
@@ -195,13 +213,87 @@ func TestFixOutcome(t *testing.T) {
 			if fix.Command == "" {
 				t.Fatal("no command")
 			}
+			original := admin.specs(t, fix)
 			user.must(t, fix.Command)
 			admin.must(t, s.after)
 			h.until(t, name, fmt.Sprintf("%d ready pods have %s", len(began), s.limit), func(pods []corev1.Pod) bool {
 				fixed := slices.DeleteFunc(slices.Clone(pods), func(p corev1.Pod) bool { return !isReady(&p) || memoryLimit(&p).String() != s.limit })
 				return len(fixed) == len(began)
 			})
+			admin.undo(t, fix, original)
 		})
+	}
+}
+
+// replicaOutlastsTheHPA: a PodDisruptionBudget needs a third replica, and an HPA allows two.
+func (h *hungry) replicaOutlastsTheHPA(t *testing.T) {
+	t.Parallel()
+	const name = "pdb-under-hpa"
+	admin, _ := h.prepare(t, name, setUp{policy: hpa("maxReplicas: 2"), workload: apps("Deployment", "", "replicas: 2,", `{limits: {memory: 512Mi}}`), pods: 2})
+	admin.must(t, "kubectl create pdb web --selector=app=web --min-available=2")
+	admin.must(t, "kubectl wait --timeout=50s --for=jsonpath={.status.currentHealthy}=2 pdb/web")
+	admin.must(t, "kubectl cordon "+name) // as a drain does
+	out, errs, err := h.noderes(t, admin.kubeconfig, "explain", "node", name, "--access=api", "--sample=0", "-o", "json")
+	if err != nil {
+		t.Fatalf("%v\n%s", err, errs)
+	}
+	var fix printedFix
+	for _, f := range mustJSON[struct {
+		Findings []struct {
+			Code     string
+			Remedies []printedFix
+		}
+	}](t, out).Findings {
+		if f.Code == "pdb-blocks" {
+			fix = f.Remedies[0]
+		}
+	}
+	if len(fix.Edits) != 1 || fix.Edits[0].Kind != "HorizontalPodAutoscaler" {
+		t.Fatalf("want an edit of the HPA:\n%s", out)
+	}
+	admin.must(t, "kubectl uncordon "+name)
+	original := admin.specs(t, fix)
+	admin.must(t, fix.Command)
+	h.until(t, name, "the HPA adds a replica", func(pods []corev1.Pod) bool { return len(pods) == 3 })
+	admin.must(t, "kubectl wait --timeout=50s --for=jsonpath={.status.disruptionsAllowed}=1 pdb/web")
+	admin.undo(t, fix, original)
+	h.until(t, name, "the HPA removes the replica", func(pods []corev1.Pod) bool { return len(pods) == 2 })
+}
+
+// specs are those of the objects that a fix patches or creates, nil for one that does not exist.
+func (l terminal) specs(t *testing.T, fix printedFix) map[string]map[string]any {
+	t.Helper()
+	all := map[string]map[string]any{}
+	for _, e := range fix.Edits {
+		if e.Type == "delete" {
+			continue
+		}
+		name := strings.ToLower(e.Kind) + "/" + e.Name
+		out, err := l.run(t.Context(), "kubectl get --ignore-not-found -o json "+name+" 2>stderr.txt")
+		if err != nil {
+			t.Fatalf("get %s: %v", name, err)
+		}
+		if all[name] = nil; strings.TrimSpace(out) == "" {
+			continue
+		}
+		all[name] = mustJSON[struct{ Spec map[string]any }](t, []byte(out)).Spec
+		template, _ := all[name]["template"].(map[string]any)
+		metadata, _ := template["metadata"].(map[string]any)
+		delete(metadata, "annotations") // kubectl rollout restart leaves one
+	}
+	return all
+}
+
+// undo pastes the undo of a fix, and expects the specs from before it.
+func (l terminal) undo(t *testing.T, fix printedFix, original map[string]map[string]any) {
+	t.Helper()
+	t.Logf("undo: %+v", fix.Undo)
+	if len(original) == 0 && (fix.Undo.Irreversible == "" || fix.Caution == "") {
+		t.Errorf("a fix that only deletes must say that it is irreversible, and warn: %+v", fix)
+	}
+	l.must(t, fix.Undo.Command)
+	if restored := l.specs(t, fix); !reflect.DeepEqual(restored, original) {
+		t.Errorf("after the undo\n%v\nwant\n%v", restored, original)
 	}
 }
 

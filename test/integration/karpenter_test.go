@@ -317,6 +317,7 @@ func TestKarpenterRightsAreNeeded(t *testing.T) {
 	first, removal := documented(t)
 	removal[right{verb: "list", resource: "pods"}] = first[right{verb: "list", resource: "pods"}]
 	removal[right{verb: "list", resource: "events"}] = first[right{verb: "list", resource: "events"}]
+	removal[right{verb: "list", resource: "horizontalpodautoscalers"}] = first[right{verb: "list", resource: "horizontalpodautoscalers"}]
 	forPlan := map[string]string{
 		"apps/statefulsets":                    "cluster/statefulsets.json",
 		"autoscaling/horizontalpodautoscalers": "cluster/horizontalpodautoscalers.json",

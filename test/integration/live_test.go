@@ -236,6 +236,9 @@ func TestRightsAreNeeded(t *testing.T) {
 		if !known || without.group == "metrics.k8s.io" {
 			continue // TestKarpenterRightsAreNeeded
 		}
+		if without.group == "autoscaling.k8s.io" {
+			continue // read only for a pod that a VerticalPodAutoscaler has updated; see TestClusterRole in pkg/collect
+		}
 		if without.group == "resource.k8s.io" {
 			continue // TestDRA
 		}

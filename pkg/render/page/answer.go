@@ -34,7 +34,7 @@ func (d *writer) answer(s section, v render.View) {
 	d.Shut()
 	d.figures(render.FiguresOf(*a))
 	if a.Fix != nil {
-		d.fix(a.Fix.Summary, a.Fix.Command, a.Fix.Caution, a.Fix.Check)
+		d.fix(*a.Fix)
 	}
 	if len(s.soToo) > 0 {
 		d.Open(markup.P, markup.Class.Is("so-too"))
@@ -104,18 +104,38 @@ func (d *writer) moment(t metav1.Time) {
 }
 
 // fix is what to do, with a command that one click selects.
-func (d *writer) fix(summary, command, caution string, check *report.Check) {
+func (d *writer) fix(f report.Fix) {
 	d.Open(markup.Div, markup.Class.Is("fix"))
-	if summary != "" {
-		d.labelled("Fix", summary)
+	if f.Summary != "" {
+		d.labelled("Fix", f.Summary)
 	}
-	d.command(command)
-	if caution = strings.TrimSpace(caution + " " + render.ForbiddenText(check)); caution != "" {
+	d.command(f.Command)
+	d.command(strings.TrimSuffix(f.YAML, "\n"))
+	if caution := strings.TrimSpace(f.Caution + " " + render.ForbiddenText(f.Check)); caution != "" {
 		d.labelled("Warning", caution)
 	}
-	if check != nil && check.Reason != report.NotSimulated {
-		d.labelled("Checked", render.CheckText(*check))
+	if f.Check != nil && f.Check.Reason != report.NotSimulated {
+		d.labelled("Checked", render.CheckText(*f.Check))
 	}
+	d.undo(f.Undo)
+	d.Shut()
+}
+
+func fixOf(m report.Remedy) report.Fix {
+	return report.Fix{Summary: m.Summary, Command: m.Command, Caution: m.Caution, Check: m.Check, Undo: m.Undo}
+}
+
+// undo is folded, so that its command is not taken for the fix.
+func (d *writer) undo(u *report.Undo) {
+	if u == nil {
+		return
+	}
+	sentences, script := render.UndoText(u)
+	d.fold("Undo", "")
+	if sentences != "" {
+		d.Put(markup.P, sentences)
+	}
+	d.command(script)
 	d.Shut()
 }
 
@@ -145,7 +165,7 @@ func (d *writer) further(v render.View) {
 		d.Text(" " + sentence(v.Subject(f), render.HeadlineOf(f)))
 		d.Shut()
 		if len(f.Remedies) > 0 && !f.Consequence {
-			d.fix(f.Remedies[0].Summary, f.Remedies[0].Command, f.Remedies[0].Caution, f.Remedies[0].Check)
+			d.fix(fixOf(f.Remedies[0]))
 		}
 		d.Shut()
 	}

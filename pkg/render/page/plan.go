@@ -37,6 +37,7 @@ func (d *writer) plan(r report.Report, v render.View) {
 		for _, caution := range step.Cautions {
 			d.labelled("Warning", caution)
 		}
+		d.undo(step.Undo)
 		d.Shut()
 	}
 	d.begin("further", "Nodes")

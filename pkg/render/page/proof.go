@@ -95,7 +95,7 @@ func (d *writer) evidence(exhibits []render.Exhibit, code string) {
 }
 
 func (d *writer) remedy(m report.Remedy) {
-	d.fix(m.Summary, m.Command, m.Caution, m.Check)
+	d.fix(fixOf(m))
 	if m.Effect != "" {
 		d.labelled("Effect", m.Effect)
 	}

@@ -80,7 +80,21 @@ func rankRemedies(f *report.Finding) {
 	if displaced := Failed(usual) || actionable(usual) && !first.Steps.Equal(usual.Steps); displaced && first.Short == "" {
 		first.Short = "run explain on it"
 	}
-	f.Remedies = append(usable, failures...)
+	f.Remedies = slices.Concat(confirmation(*f, usable), usable, failures)
+}
+
+// confirmation is the remedy to put before a destructive one that would be shown, unless two sources prove its cause.
+func confirmation(f report.Finding, usable []report.Remedy) []report.Remedy {
+	i, _ := best(usable)
+	steps := usable[i].Steps.Confirmation()
+	sources := map[string]bool{}
+	for _, e := range f.Because {
+		sources[cmp.Or(sourceName(e.Source), e.Source)] = true
+	}
+	if proven := f.Confidence == report.Proven && cmp.Or(f.CauseConfidence, report.Proven) == report.Proven; len(steps) == 0 || proven && len(sources) > 1 {
+		return nil
+	}
+	return []report.Remedy{Spelled(report.Remedy{Summary: "Confirm the cause first, because the fix cannot be undone. Then: " + usable[i].Summary, Short: usable[0].Short, Steps: steps})}
 }
 
 // sortAmong orders some of the remedies by assurance, and leaves the others in their places.
@@ -99,7 +113,7 @@ func sortAmong(remedies []report.Remedy, among func(report.Remedy) bool) {
 func best(usable []report.Remedy) (i int, afterAdvice bool) {
 	i = max(0, slices.IndexFunc(usable, actionable))
 	r, advice := usable[i], usable[0]
-	riskier := (r.Steps.Runnable() || len(r.Settings) > 0) && len(r.Cautions.Essential()) > 0 && len(advice.Cautions.Essential()) == 0
+	riskier := (r.Steps.Runnable() || len(r.Settings) > 0) && r.Cautions.Risky() && !advice.Cautions.Risky()
 	return i, i > 0 && (searches(r) || riskier)
 }
 
@@ -111,7 +125,8 @@ func FixOf(remedies []report.Remedy) *report.Fix {
 	}
 	i, afterAdvice := best(usable)
 	r := Spelled(usable[i])
-	fix := &report.Fix{Summary: r.Summary, Command: r.Command, Edits: r.Edits, Settings: r.Settings, Check: r.Check, Cautions: r.Cautions.Essential()}
+	fix := &report.Fix{Summary: r.Summary, Command: r.Command, Edits: r.Edits, Settings: r.Settings, Check: r.Check, Cautions: r.Cautions.Essential(),
+		YAML: r.Steps.Snippet(), Undo: r.Undo}
 	fix.Caution = fix.Cautions.String()
 	if advice := usable[0]; afterAdvice {
 		fix.Summary = strings.TrimSpace(advice.Summary+" "+advice.Cautions.Essential().String()) + " Or: " + fix.Summary

@@ -76,6 +76,9 @@ func (c *Pod) containerChange(container string, requests, limits corev1.Resource
 	k, _ := c.containerNamed(container)
 	// The API server rejects a request above its limit.
 	limits = merged(above(requests, k.Resources.Limits), limits)
+	if c.OnFargate() { // which sizes the machine by the requests alone
+		requests = merged(requests, limits)
+	}
 	want := change.Resources{Container: container, Init: k.Init, Own: corev1.ResourceRequirements{Requests: requests, Limits: limits}}
 	if shared := c.Object.Spec.Resources; shared != nil {
 		more := above(limits, shared.Limits)
@@ -216,6 +219,10 @@ func (in intent) plan() plan {
 		return plan{summary: in.setIn(where + ", which creates each pod"), delivery: fromPodSpec, applies: in.want}
 	}
 	if controller == nil {
+		if where := c.Manager().Source("the pod"); where != "" {
+			edit := change.SetResources(change.Pod(c.Object.Namespace, c.Object.Name), in.want)
+			return plan{summary: in.pasteIn(where), steps: edit.InSource(), delivery: fromPodSpec, applies: in.want}
+		}
 		return in.barePod()
 	}
 	o := workloadOf(c)
@@ -225,7 +232,7 @@ func (in intent) plan() plan {
 	if by, ok := c.injected(in.want.Container); ok {
 		return in.injectedBy(by, o)
 	}
-	if p, ok := in.autoscaled(); ok {
+	if p, ok := in.autoscaled(o); ok {
 		return p
 	}
 	if o.Kind == "Job" {
@@ -237,6 +244,11 @@ func (in intent) plan() plan {
 // setIn is the summary of a fix that has no command.
 func (in intent) setIn(where string) string {
 	return fmt.Sprintf("%s Make this change in %s: %s.", in.summary, where, in.want)
+}
+
+// pasteIn is the summary of a fix whose edit is shown as YAML.
+func (in intent) pasteIn(where string) string {
+	return fmt.Sprintf("%s Make this change in %s.", in.summary, where)
 }
 
 // applyTo makes the change in a pod's spec.

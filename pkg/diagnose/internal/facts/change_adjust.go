@@ -91,7 +91,7 @@ func (v verdict) recorded(r report.Remedy) report.Remedy {
 		}
 	}
 	r.Check = v.outcome(r.Check)
-	return check.Spelled(r)
+	return check.Spelled(v.withEffects(r))
 }
 
 // outcome is the check of a pod that nothing rejects. byRule is what the rule's own replay found, nil if it ran none: a cure
@@ -116,9 +116,9 @@ func (v verdict) outcome(byRule *report.Check) *report.Check {
 	return &out
 }
 
-// provisioned reports whether Karpenter manages the pod's node, and so adds one for a pod that fits nowhere.
+// provisioned reports whether Karpenter or Fargate manages the pod's node, and so adds one for a pod that fits nowhere.
 func (c *Pod) provisioned() bool {
-	return c.Node.Object != nil && c.Node.Object.Labels[karpenter.NodePoolLabel] != ""
+	return c.OnFargate() || c.Node.Object != nil && c.Node.Object.Labels[karpenter.NodePoolLabel] != ""
 }
 
 // precondition says what has to change before a rejected fix can pass.

@@ -76,6 +76,10 @@ func (in intent) judge(kubelet Kubelet) verdict {
 		return v
 	}
 	v.passed = slices.Clone(ns.read)
+	if c.OnFargate() { // the new pod gets a new node
+		v.rejected = beyondFargate(v.result)
+		return v
+	}
 	if v.plan.delivery == asCopy || grows(c.Object, v.result) || c.Object.Spec.NodeName == "" && !v.plan.applies.Empty() {
 		v.schedule(r.Surge)
 	}

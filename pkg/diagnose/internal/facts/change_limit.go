@@ -17,7 +17,7 @@ import (
 // beside this one during a rollout.
 func (c *Pod) Unrequested(name corev1.ResourceName) (int64, bool) {
 	fit, known := c.fitOn(c.Node.Object)
-	if !known {
+	if !known || c.OnFargate() {
 		return 0, false
 	}
 	return max(fit.Free(name), 0), true
@@ -66,7 +66,7 @@ func (in intent) keepingRequest(name corev1.ResourceName) intent {
 func (c *Pod) RemoveLimit(container, summary string, name corev1.ResourceName) (report.Remedy, bool) {
 	k, _ := c.containerNamed(container)
 	template, ns := c.Template(container), policiesOf(c)
-	if template == nil || ns.unread != nil || c.Object.Spec.Resources != nil || alloc.QOSClass(c.Object, c.Rules) != corev1.PodQOSBurstable {
+	if template == nil || c.OnFargate() || ns.unread != nil || c.Object.Spec.Resources != nil || alloc.QOSClass(c.Object, c.Rules) != corev1.PodQOSBurstable {
 		return report.Remedy{}, false
 	}
 	if written := template.Resources.Limits[name]; written.IsZero() || written.Cmp(k.Resources.Limits[name]) != 0 {

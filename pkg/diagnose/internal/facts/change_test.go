@@ -39,6 +39,7 @@ type scene struct {
 	command bool
 	outcome string // with the reason after a slash; admissible if empty
 	says    string
+	warns   string             // a part of the cautions, or of the check's detail
 	passed  []report.CheckName // not compared if nil
 }
 
@@ -99,7 +100,7 @@ func copied(spec string) string {
 	return `create Pod/web-0-2 {"metadata":{"name":"web-0-2"},"spec":` + spec + `}`
 }
 
-func (s scene) remedies(t *testing.T) []report.Remedy {
+func (s scene) snapshot(t *testing.T) *snapshot.Snapshot {
 	t.Helper()
 	pod := fmt.Sprintf(`{metadata: {%s namespace: shop, name: web-0, uid: u0}, spec: {%s nodeName: "n", containers: [{name: app, ports: [%s], resources: %s}]}, status: {%s conditions: [{type: Ready, status: "%s"}]}}`,
 		s.metadata, s.spec, s.ports, cmp.Or(s.resources, burstable), s.status, map[bool]string{true: "True", false: "False"}[s.ready])
@@ -128,6 +129,12 @@ func (s scene) remedies(t *testing.T) []report.Remedy {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return snap
+}
+
+func (s scene) remedies(t *testing.T) []report.Remedy {
+	t.Helper()
+	snap := s.snapshot(t)
 	pods, err := snap.Pods()
 	if err != nil {
 		t.Fatal(err)
@@ -170,6 +177,9 @@ func runScenes(t *testing.T, scenes map[string]scene) {
 			}
 			if s.passed != nil && !slices.Equal(r.Check.Passed, s.passed) {
 				t.Errorf("passed %v, want %v", r.Check.Passed, s.passed)
+			}
+			if s.warns != "" && !strings.Contains(r.Cautions.String()+r.Check.Detail, s.warns) {
+				t.Errorf("%q and %q lack %q", r.Cautions, r.Check.Detail, s.warns)
 			}
 			if !strings.Contains(r.Summary, s.says) {
 				t.Errorf("%q lacks %q", r.Summary, s.says)

@@ -33,7 +33,14 @@ func (n *Node) Drain(summary, caution string) report.Remedy {
 	if len(plan.Lost) > 0 {
 		cautions = cautions.Warn(report.CautionDataLoss, fmt.Sprintf("%s deletes %s that no controller recreates.", drain.Force, check.Plural(len(plan.Lost), "pod")))
 	}
-	return report.Remedy{Summary: summary, Steps: change.Kubectl(change.Deletes, "", append([]string{"drain", n.Name}, plan.Flags...)...), Cautions: cautions}
+	steps := change.Kubectl(change.Deletes, "", append([]string{"drain", n.Name}, plan.Flags...)...).Irreversible("Evicted pods do not return to the node.")
+	if n.Object != nil && !n.Object.Spec.Unschedulable {
+		steps = steps.UndoneBy(change.Uncordon(n.Name))
+	}
+	if len(plan.Emptied)+len(plan.Lost) > 0 {
+		steps = steps.Destructive(change.Describe(change.Node(n.Name)))
+	}
+	return report.Remedy{Summary: summary, Steps: steps, Cautions: cautions}
 }
 
 // KubeletMinor is the kubelet's own minor version, unlike Rules.Minor, which is the nearest one that can be replayed.

@@ -87,7 +87,7 @@ func (in intent) injectedBy(by injector, o *Workload) plan {
 		for _, key := range slices.Sorted(maps.Keys(values)) {
 			pairs = append(pairs, fmt.Sprintf("%s: %q", key, values[key]))
 		}
-		return plan{summary: fmt.Sprintf("Set the pod annotations {%s} in %s. %s", strings.Join(pairs, ", "), where, in.summary), steps: edit.Manual(), delivery: byRollout, applies: in.want}
+		return plan{summary: fmt.Sprintf("Set the pod annotations {%s} in %s. %s", strings.Join(pairs, ", "), where, in.summary), steps: edit.InSource(), delivery: byRollout, applies: in.want}
 	}
 	in.summary += " The container is injected: its resources are annotations of the pod's template."
 	return in.editTemplate(o, edit)

@@ -15,9 +15,9 @@ import (
 // RestartKubelet is the command that restarts a node's kubelet.
 func (n *Node) RestartKubelet() change.Steps {
 	if n.isTalos() {
-		return n.talosctl(change.Modifies, "service", "kubelet", "restart")
+		return n.talosctl(change.Modifies, "service", "kubelet", "restart").Transient()
 	}
-	return n.Shell(change.Modifies, n.restartKubelet())
+	return n.Shell(change.Modifies, n.restartKubelet()).Transient()
 }
 
 // EnableKubelet is the command that starts a kubelet now and with the machine.
@@ -49,7 +49,7 @@ func (n *Node) DeleteAndRestart(file string) change.Steps {
 	if n.isTalos() {
 		return nil
 	}
-	return n.Shell(change.Deletes, change.Line("rm", file), n.restartKubelet())
+	return n.Shell(change.Deletes, change.Line("rm", file), n.restartKubelet()).Destructive(n.ReadFile(file))
 }
 
 // DeleteByPod is the command that deletes a file of a node without a shell, whose kubelet
@@ -58,7 +58,16 @@ func (n *Node) DeleteByPod(file string) change.Steps {
 	if !n.isTalos() {
 		return nil
 	}
-	return change.Kubectl(change.Deletes, "kube-system", "debug", "node/"+n.Name, "-it", "--image=busybox", "--", "rm", "/host"+file)
+	return change.Kubectl(change.Deletes, "kube-system", "debug", "node/"+n.Name, "-it", "--image=busybox", "--", "rm", "/host"+file).
+		Destructive(n.ReadFile(file))
+}
+
+// ReadFile is the command that shows a file of a node.
+func (n *Node) ReadFile(file string) change.Steps {
+	if n.isTalos() {
+		return n.talosctl(change.Reads, "read", file)
+	}
+	return n.Shell(change.Reads, change.Line("cat", file))
 }
 
 // ReadKubeletLog is the command that shows the last errors of a node's kubelet.
@@ -93,9 +102,9 @@ func (n *Node) LastBoot() change.Steps {
 // distributions have within the kubelet's unit.
 func (n *Node) RestartRuntime() change.Steps {
 	if n.isTalos() {
-		return n.talosctl(change.Modifies, "reboot") // its API restarts no service cri
+		return n.talosctl(change.Modifies, "reboot").Irreversible("The containers that a reboot stops cannot be restored.") // its API restarts no service cri
 	}
-	return n.Shell(change.Modifies, "systemctl restart "+n.runtimeUnit())
+	return n.Shell(change.Modifies, "systemctl restart "+n.runtimeUnit()).Transient()
 }
 
 // ReadRuntimeLog is the command that shows the last lines of the log of a node's container runtime.

@@ -17,8 +17,10 @@ import (
 type Manager struct {
 	// Tool is the program whose labels or annotations the object or its pods have, such as "Helm".
 	Tool string
-	// Owner is the custom resource that controls the object, if the change belongs there.
+	// Owner is the custom resource that owns the object, if the change belongs there.
 	Owner *metav1.OwnerReference
+	// editable names what Owner is generated from, where Owner itself cannot take the change.
+	editable string
 
 	// release is the tool's own object, such as "Helm release shop".
 	release string
@@ -30,6 +32,8 @@ const (
 	argoCD = "Argo CD"
 	flux   = "Flux"
 	helm   = "Helm"
+
+	configSync = "Config Sync"
 	// olm is the Operator Lifecycle Manager, which keeps the Deployments of operators as their bundles have them.
 	olm                = "OLM"
 	prometheusOperator = "the Prometheus Operator"
@@ -60,6 +64,9 @@ func ManagerOf(object *metav1.ObjectMeta, pod *corev1.Pod) Manager {
 	if m.release == "" && m.Tool != olm {
 		m.Owner = WrittenBy(object) // otherwise the tool applies that resource too
 	}
+	if m.Owner != nil {
+		m.editable = all.behind(m.Owner, object.Name)
+	}
 	return m
 }
 
@@ -67,6 +74,9 @@ func ManagerOf(object *metav1.ObjectMeta, pod *corev1.Pod) Manager {
 func (c *Pod) Manager() Manager {
 	if o := workloadOf(c); o != nil {
 		return ManagerOf(o.Meta, c.Object)
+	}
+	if metav1.GetControllerOfNoCopy(c.Object) == nil {
+		return ManagerOf(&c.Object.ObjectMeta, nil)
 	}
 	return ManagerOf(nil, c.Object)
 }
@@ -82,6 +92,8 @@ func (m Manager) Source(object string) string {
 		return ""
 	case m.Tool == olm:
 		return "spec.config of the operator's Subscription, because OLM would revert a change of " + object
+	case m.editable != "":
+		return m.editable + ", from which " + object + " is generated"
 	case m.Owner != nil:
 		where = m.name()
 	case m.Tool == flux && m.inValues:
@@ -104,7 +116,7 @@ func (m Manager) Warning(object string) report.Cautions {
 		return nil
 	case m.Tool == helm:
 		advice = "change its values too, or the next upgrade reverts it."
-	case m.Tool == argoCD, m.Tool == flux:
+	case m.Tool == argoCD, m.Tool == flux, m.Tool == configSync:
 		advice = "change it in Git too, or the next sync reverts it."
 	}
 	return report.Warn(report.CautionReverted, fmt.Sprintf("%s manages %s: %s", check.Sentence(m.name()), object, advice))
@@ -112,7 +124,7 @@ func (m Manager) Warning(object string) report.Cautions {
 
 func (m Manager) name() string {
 	if m.Owner != nil {
-		return check.Cut(m.Owner.Kind, 60) + " " + check.Cut(m.Owner.Name, 80)
+		return cmp.Or(m.editable, check.Cut(m.Owner.Kind, 60)+" "+check.Cut(m.Owner.Name, 80))
 	}
 	return cmp.Or(m.release, m.Tool)
 }
@@ -155,6 +167,38 @@ func (all markers) first(keys ...string) (value string) {
 	return value
 }
 
+// behind names the object to edit where an owner is immutable or has no resources, and is empty for other owners.
+func (all markers) behind(owner *metav1.OwnerReference, object string) string {
+	group, _, _ := strings.Cut(owner.APIVersion, "/")
+	name := check.Cut(owner.Name, 80)
+	switch group + "/" + owner.Kind {
+	case "serving.knative.dev/Revision":
+		if service := all.first("serving.knative.dev/service"); service != "" {
+			return "Knative Service " + service
+		}
+		if configuration := all.first("serving.knative.dev/configuration"); configuration != "" {
+			return "Knative Configuration " + configuration
+		}
+		return "the Knative Service of Revision " + name
+	case "gateway.networking.k8s.io/Gateway":
+		return "the infrastructure.parametersRef of Gateway " + name
+	case "flagger.app/Canary":
+		if target, isPrimary := strings.CutSuffix(object, "-primary"); isPrimary {
+			return fmt.Sprintf("%s, the target of Canary %s", check.Cut(target, 80), name)
+		}
+	}
+	return ""
+}
+
+// writtenBy reports whether one of these field managers has written a part of the spec.
+func (all markers) writtenBy(managers ...string) bool {
+	return slices.ContainsFunc(all, func(m *metav1.ObjectMeta) bool {
+		return slices.ContainsFunc(m.ManagedFields, func(e metav1.ManagedFieldsEntry) bool {
+			return slices.Contains(managers, e.Manager) && e.Subresource == "" && e.FieldsV1 != nil && strings.Contains(e.FieldsV1.String(), `"f:spec"`)
+		})
+	})
+}
+
 // manager prefers a GitOps tool to Helm, whose charts it renders.
 func (all markers) manager() Manager {
 	const managedBy = "app.kubernetes.io/managed-by"
@@ -167,7 +211,11 @@ func (all markers) manager() Manager {
 		return Manager{Tool: flux, inValues: true, release: named("Flux HelmRelease", all.first("helm.toolkit.fluxcd.io/name"))}
 	case all.has("kustomize.toolkit.fluxcd.io/name"):
 		return Manager{Tool: flux, release: named("Flux Kustomization", all.first("kustomize.toolkit.fluxcd.io/name"))}
-	case all.has("helm.sh/chart", "meta.helm.sh/release-name"), all.is(managedBy, "Helm"), all.is("heritage", "Helm"), all.is("heritage", "Tiller"):
+	case all.writtenBy("argocd-controller", "argocd-application-controller"): // it tracks by a label that Helm charts have too
+		return Manager{Tool: argoCD, release: named("Argo CD Application", all.first("app.kubernetes.io/instance"))}
+	case all.has("configmanagement.gke.io/managed") && !all.is("configmanagement.gke.io/managed", "disabled"), all.is(managedBy, "configmanagement.gke.io"):
+		return Manager{Tool: configSync, release: "the RootSync or RepoSync of Config Sync"}
+	case all.writtenBy("helm"), all.has("helm.sh/chart", "meta.helm.sh/release-name"), all.is(managedBy, "Helm"), all.is("heritage", "Helm"), all.is("heritage", "Tiller"):
 		if name := all.first("meta.helm.sh/release-name", "app.kubernetes.io/instance", "release"); name != "" {
 			return Manager{Tool: helm, inValues: true, release: "Helm release " + name}
 		}
@@ -176,6 +224,10 @@ func (all markers) manager() Manager {
 		return Manager{Tool: olm}
 	case all.is("addonmanager.kubernetes.io/mode", "Reconcile"):
 		return Manager{Tool: "the cluster's add-on manager"}
+	case all.has("kapp.k14s.io/app"):
+		return Manager{Tool: "kapp"}
+	case all.writtenBy("Terraform", "HashiCorp"):
+		return Manager{Tool: "Terraform"}
 	case slices.ContainsFunc(all, ofOldPrometheusOperator):
 		return Manager{Tool: prometheusOperator, operator: true}
 	}
@@ -196,22 +248,28 @@ func ofOldPrometheusOperator(pod *metav1.ObjectMeta) bool {
 	return owner != nil && slices.ContainsFunc([]string{"prometheus", "alertmanager"}, func(kind string) bool { return owner.Name == kind+"-"+pod.Labels[kind] })
 }
 
-// WrittenBy is the object of an operator that a workload belongs to, nil for none.
+// WrittenBy is the custom resource that owns an object, nil for none. Not every operator marks its reference as the controller.
 func WrittenBy(m *metav1.ObjectMeta) *metav1.OwnerReference {
 	if m == nil {
 		return nil
 	}
-	if o := metav1.GetControllerOfNoCopy(m); o != nil && !builtIn(o) {
+	if o := metav1.GetControllerOfNoCopy(m); o != nil {
+		if builtIn(o) {
+			return nil
+		}
 		return o
+	}
+	if i := slices.IndexFunc(m.OwnerReferences, func(o metav1.OwnerReference) bool { return !builtIn(&o) }); i >= 0 {
+		return &m.OwnerReferences[i]
 	}
 	return nil
 }
 
-// builtIn says whether an owner's kind is one of Kubernetes' own groups, which have no dot or end
-// with .k8s.io.
+// builtIn reports whether an owner is of a group without a dot, as all of Kubernetes' own controllers of pods are.
+// Groups below k8s.io, such as the Gateway API's, have controllers elsewhere.
 func builtIn(o *metav1.OwnerReference) bool {
 	group, _, grouped := strings.Cut(o.APIVersion, "/")
-	return !grouped || !strings.Contains(group, ".") || strings.HasSuffix(group, ".k8s.io")
+	return !grouped || !strings.Contains(group, ".")
 }
 
 // makers are programs that create pods without an owner.

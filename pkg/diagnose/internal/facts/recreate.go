@@ -129,7 +129,7 @@ func (in intent) job(o *Workload) plan {
 	c := in.pod
 	edit := change.SetResources(o.Object, in.want).Manual()
 	if where := c.source(o); where != "" {
-		return plan{summary: in.setIn(where), steps: edit, delivery: fromTemplate, applies: in.want}
+		return plan{summary: in.pasteIn(where), steps: edit.InSource(), delivery: fromTemplate, applies: in.want}
 	}
 	if !in.newPod && c.Object.Spec.RestartPolicy == corev1.RestartPolicyOnFailure && in.notResized() == "" {
 		p := in.resize()

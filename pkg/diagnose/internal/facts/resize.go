@@ -1,11 +1,13 @@
 package facts
 
 import (
+	"cmp"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/version"
+	"k8s.io/utils/ptr"
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc"
 	"github.com/noderes/kubectl-noderes/pkg/change"
@@ -52,9 +54,11 @@ func (in intent) notResized() string {
 		return "its probes are immutable"
 	case len(changed) > 0:
 		return "only CPU and memory can be resized"
-	case !c.reportsResources() || c.beforeResize():
+	case c.onWindows():
+		return "Windows pods cannot be resized"
+	case !c.reportsResources() || c.beforeResize() || c.OnFargate():
 		return "its node does not support in-place resize"
-	case k.Init && !k.Sidecar:
+	case k.Init && (!k.Sidecar || c.KubeletMinor() < 33):
 		return "an init container cannot be resized"
 	case c.Object.Spec.Resources != nil && c.Rules.Minor < 36:
 		return "pod-level resources cannot be resized"
@@ -68,10 +72,49 @@ func (in intent) notResized() string {
 	if alloc.QOSClass(resized, c.Rules) != class {
 		return "a resize cannot change its QoS class"
 	}
+	if why := c.memoryNotResized(resized, want.Container); why != "" {
+		return why
+	}
 	if fit, known := c.fitOn(c.Node.Object, c.Object); known && grows(c.Object, resized) && len(fit.Insufficient(resized)) > 0 {
 		return "the larger request does not fit on node " + c.Node.Name
 	}
 	return ""
+}
+
+// minorWithoutMemoryDecrease is the only version that rejects a lower memory limit unless the container restarts for it.
+const minorWithoutMemoryDecrease = 33
+
+// memoryNotResized has the rules that hold unless the container's resizePolicy restarts it.
+func (c *Pod) memoryNotResized(resized *corev1.Pod, container string) string {
+	old, now := containerIn(&c.Object.Spec, container), containerIn(&resized.Spec, container)
+	if old == nil || restartsOnResize(old, corev1.ResourceMemory) {
+		return ""
+	}
+	was, limit := old.Resources.Limits.Memory(), now.Resources.Limits.Memory()
+	switch {
+	case c.ServerMinor() == minorWithoutMemoryDecrease && !limit.IsZero() && (was.IsZero() || limit.Cmp(*was) < 0):
+		return "Kubernetes 1.33 cannot add or lower a memory limit in place"
+	case !old.Resources.Requests.Memory().Equal(*now.Resources.Requests.Memory()) && (c.maySwap(old) || c.maySwap(now)):
+		return "with LimitedSwap its memory request cannot be resized"
+	}
+	return ""
+}
+
+// maySwap is GetContainerSwapBehavior of the kubelet.
+func (c *Pod) maySwap(k *corev1.Container) bool {
+	const systemCritical = 2_000_000_000
+	return c.ConfigErr == nil && c.Config.MemorySwapBehavior == "LimitedSwap" && ptr.Deref(c.Object.Spec.Priority, 0) < systemCritical &&
+		alloc.QOSClass(c.Object, c.Rules) == corev1.PodQOSBurstable && !k.Resources.Requests.Memory().Equal(*k.Resources.Limits.Memory())
+}
+
+func restartsOnResize(k *corev1.Container, name corev1.ResourceName) bool {
+	return slices.Contains(k.ResizePolicy, corev1.ContainerResizePolicy{ResourceName: name, RestartPolicy: corev1.RestartContainer})
+}
+
+func (c *Pod) onWindows() bool {
+	os, node := c.Object.Spec.OS, c.Node.Object
+	return os != nil && os.Name == corev1.Windows || c.Object.Spec.NodeSelector[corev1.LabelOSStable] == string(corev1.Windows) ||
+		node != nil && cmp.Or(node.Status.NodeInfo.OperatingSystem, node.Labels[corev1.LabelOSStable]) == string(corev1.Windows)
 }
 
 // changedPod is a pod that has the change and no status yet.
@@ -102,7 +145,7 @@ func (c *Pod) reportsResources() bool {
 func (c *Pod) beforeResize() bool {
 	v, err := version.ParseGeneric(c.Versions().Kubelet)
 	reported := slices.ContainsFunc(c.Object.Status.ContainerStatuses, func(s corev1.ContainerStatus) bool { return s.Resources != nil })
-	return err == nil && (v.Minor() < 32 || v.Minor() == 32 && !reported)
+	return c.ServerMinor() > 0 && c.ServerMinor() < 32 || err == nil && (v.Minor() < 32 || v.Minor() == 32 && !reported)
 }
 
 // mayNotResize: the built-in roles edit and admin do not have pods/resize in every version.

@@ -93,7 +93,7 @@ func newSearch(c *scaledown.Cluster, o Options) *search {
 func (s *search) propose(out *report.Plan) *outcome {
 	s.findOversized()
 	steps, useless := s.run()
-	at := s.start
+	at, undoer := s.start, facts.NewUndoer(s.facts.Snap)
 	for _, st := range steps {
 		var cautions report.Cautions
 		for _, f := range st.fixes {
@@ -102,7 +102,9 @@ func (s *search) propose(out *report.Plan) *outcome {
 				out.Usage = s.usage.source
 			}
 		}
+		undo, cautions := undoer.Undo(st.steps, cautions)
 		r := newStep(summaries(st.fixes), cautions, at, st.outcome)
+		r.Undo = undo
 		r.Risk, r.Command, r.Edits = riskOf(st.fixes), st.steps.String(), st.steps.Edits()
 		out.Steps, out.Severity, at = append(out.Steps, r), report.Info, st.outcome
 	}

@@ -103,5 +103,5 @@ func (u *usage) readTargets(s *snapshot.Snapshot) error {
 			}
 		}
 	}
-	return nil
+	return s.Partial("cluster/" + autoscalers + ".json")
 }

@@ -41,5 +41,7 @@ func (n *Node) DrainAndDelete(file string) []report.Remedy {
 			Cautions: cautions,
 		}}
 	}
-	return []report.Remedy{n.Drain(fmt.Sprintf("Drain the node, delete %s on it, and restart the kubelet.", at), "Without a drain, running containers "+keep+".")}
+	r := n.Drain(fmt.Sprintf("Drain the node, delete %s on it, and restart the kubelet.", at), "Without a drain, running containers "+keep+".")
+	r.Steps = r.Steps.Destructive(n.ReadFile(at))
+	return []report.Remedy{r}
 }

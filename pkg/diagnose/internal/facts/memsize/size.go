@@ -37,9 +37,9 @@ func StepOn(c *facts.Pod, limit uint64) uint64 {
 	return step
 }
 
-// Allocatable is the memory that the pod's node has for pods, 0 if unknown.
+// Allocatable is the memory that the pod's node has for pods, 0 if unknown or if the next pod gets a node of its own size.
 func Allocatable(c *facts.Pod) uint64 {
-	if c.Node.Object == nil {
+	if c.Node.Object == nil || c.OnFargate() {
 		return 0
 	}
 	return Bytes(c.Node.Object.Status.Allocatable)

@@ -54,7 +54,7 @@ func memoryBesidePods(n *facts.Node) (besideUse, bool) {
 			evidence: report.Evidence{Source: nodepressure.StatsSource, Field: "node.memory.rssBytes", Value: fmt.Sprint(*m.RSS), Means: "process memory; active page cache also counts as used, although the kernel can reclaim it"},
 			remedy: report.Remedy{
 				Summary: "Drop the node's page cache; no pod causes the pressure. If that frees little, the kernel holds the memory: reboot the node and update its kernel.",
-				Steps:   n.Shell(change.Modifies, "sysctl -w vm.drop_caches=3"),
+				Steps:   n.Shell(change.Modifies, "sysctl -w vm.drop_caches=3").Transient(),
 				Effect:  "Reads are slower until the cache fills again.",
 			},
 		}, true

@@ -687,7 +687,7 @@
 - reason: NodeNotFound
   pattern: 'nodeinfo not found for node name|node "?[^" ]{1,253}"? not found'
   headline: the node chosen for the pod is gone
-  fix: The scheduler retries with the remaining nodes. If it does not, restart it.
+  fix: The scheduler retries with the remaining nodes. If it does not, check its log.
   shortFix: wait for the retry
   examples:
     - nodeinfo not found for node name "n1"

@@ -1,0 +1,164 @@
+package change
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"reflect"
+	"slices"
+
+	jsonpatch "gopkg.in/evanphx/json-patch.v4"
+	appsv1 "k8s.io/api/apps/v1"
+	batchv1 "k8s.io/api/batch/v1"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/strategicpatch"
+)
+
+var errNotRead = errors.New("an old value was not read")
+
+// goTypeOf has the merge keys of the kinds that get strategic patches. It is nil for other kinds.
+func goTypeOf(o Object) any {
+	switch o.Kind {
+	case "Pod":
+		return corev1.Pod{}
+	case "Deployment":
+		return appsv1.Deployment{}
+	case "StatefulSet":
+		return appsv1.StatefulSet{}
+	case "DaemonSet":
+		return appsv1.DaemonSet{}
+	case "ReplicaSet":
+		return appsv1.ReplicaSet{}
+	case "Job":
+		return batchv1.Job{}
+	case "CronJob":
+		return batchv1.CronJob{}
+	}
+	return nil
+}
+
+// inverse is the patch that sets the fields which e names back to their values in before. It follows the patch instead of comparing
+// two objects, because a stored object lacks fields that the real one has.
+func (e Edit) inverse(before, after []byte, exact func(path []string, old any) bool) (_ Edit, changes bool, err error) {
+	patch, out := []byte(e.Patch), Edit{Object: e.Object, Subresource: e.Subresource, Type: e.Type}
+	var keys strategicpatch.LookupPatchMeta
+	switch e.Type {
+	case TypeJSON:
+		out.Type = TypeMerge
+		patch, err = jsonpatch.CreateMergePatch(before, after)
+	case TypeStrategic:
+		keys, err = strategicpatch.NewPatchMetaFromStruct(goTypeOf(e.Object))
+	}
+	if err != nil {
+		return out, false, err
+	}
+	fields, old := decodeObject(patch), decodeObject(before)
+	if fields == nil || old == nil {
+		return out, false, errNotRead
+	}
+	inverse, err := inverter(exact).object(nil, fields, old, keys)
+	out.Patch = encode(inverse)
+	return out, !reflect.DeepEqual(inverse, fields), err
+}
+
+// decodeObject keeps numbers as they are written. It is nil for anything but an object.
+func decodeObject(data []byte) (object map[string]any) {
+	d := json.NewDecoder(bytes.NewReader(data))
+	d.UseNumber()
+	if d.Decode(&object) != nil {
+		return nil
+	}
+	return object
+}
+
+// An inverter reports whether an old value is exact, see [Store].
+type inverter func(path []string, old any) bool
+
+// openMaps can hold keys of other writers, so only the keys that a patch added are removed from them.
+var openMaps = []string{"metadata", "annotations", "labels", "requests", "limits"}
+
+// object inverts one level of a patch. keys is nil in a merge patch.
+func (exact inverter) object(path []string, patch, old map[string]any, keys strategicpatch.LookupPatchMeta) (map[string]any, error) {
+	out := map[string]any{}
+	for name, value := range patch {
+		at := append(slices.Clip(path), name)
+		fields, isObject := value.(map[string]any)
+		oldFields, wasObject := old[name].(map[string]any)
+		items, isList := value.([]any)
+		below, mergeKey := lookUp(keys, name, isList)
+		var err error
+		switch {
+		case isObject && (wasObject || old[name] == nil && slices.Contains(openMaps, name)):
+			out[name], err = exact.object(at, fields, oldFields, below)
+		case mergeKey != "":
+			oldItems, _ := old[name].([]any)
+			var order []any
+			if out[name], order, err = exact.list(at, items, oldItems, mergeKey, below); order != nil {
+				out["$setElementOrder/"+name] = order
+			}
+		case exact(at, old[name]):
+			out[name] = old[name]
+		default:
+			err = errNotRead
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return out, nil
+}
+
+// list inverts the items of a list that a strategic patch merges by a key. order is the old order if the patch changes it, which
+// matters for variables that refer to each other.
+func (exact inverter) list(path []string, patch, old []any, mergeKey string, keys strategicpatch.LookupPatchMeta) (out, order []any, err error) {
+	keyOf := func(item any) any {
+		fields, _ := item.(map[string]any)
+		return fields[mergeKey]
+	}
+	place := func(item any) int {
+		return slices.IndexFunc(old, func(was any) bool { return reflect.DeepEqual(keyOf(was), keyOf(item)) })
+	}
+	var kept []any
+	for _, item := range patch {
+		fields, _ := item.(map[string]any)
+		at := place(item)
+		if fields["$patch"] != nil || at < 0 && !exact(path, nil) {
+			return nil, nil, errNotRead
+		}
+		if at < 0 {
+			out = append(out, map[string]any{mergeKey: keyOf(item), "$patch": "delete"})
+			continue
+		}
+		oldFields, _ := old[at].(map[string]any)
+		if fields, err = exact.object(path, fields, oldFields, keys); err != nil {
+			return nil, nil, err
+		}
+		kept = append(kept, fields)
+	}
+	if byPlace := func(a, b any) int { return place(a) - place(b) }; !slices.IsSortedFunc(kept, byPlace) {
+		slices.SortFunc(kept, byPlace)
+		for _, item := range old {
+			order = append(order, map[string]any{mergeKey: keyOf(item)})
+		}
+	}
+	return append(kept, out...), order, nil
+}
+
+// lookUp returns the merge keys below a field, and its own if it is a list that is merged.
+func lookUp(keys strategicpatch.LookupPatchMeta, name string, isList bool) (below strategicpatch.LookupPatchMeta, mergeKey string) {
+	if keys == nil {
+		return nil, ""
+	}
+	find := keys.LookupPatchMetadataForStruct
+	if isList {
+		find = keys.LookupPatchMetadataForSlice
+	}
+	below, meta, err := find(name)
+	switch {
+	case err != nil:
+		return nil, ""
+	case isList:
+		return below, meta.GetPatchMergeKey()
+	}
+	return below, ""
+}

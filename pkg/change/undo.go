@@ -1,0 +1,185 @@
+package change
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Store has the objects as they are before a fix.
+type Store interface {
+	// ObjectJSON fails for an object that was not read.
+	ObjectJSON(Object) ([]byte, error)
+	// Exact reports whether the real object has this value in a field, or no value if it is nil. It is false for a value that may
+	// have been masked or dropped. The path has the names of fields, and nothing for the items of a list.
+	Exact(o Object, path []string, value any) bool
+	// Refuses is why the cluster would reject the inverse of an edit, "" if it would not.
+	Refuses(edit, inverse Edit) string
+}
+
+// Undo takes a fix back, as far as that is possible.
+type Undo struct {
+	// Steps restore the old values. They have commands where the fix has them.
+	Steps Steps
+	// Lost says what no command restores, and Unknown what cannot be restored from the data that was read. Both are sentences.
+	Lost, Unknown []string
+	// Conditions are sentences that say when the steps are right.
+	Conditions []string
+}
+
+// Ledger computes the undo of fixes that are applied one after the other.
+type Ledger struct {
+	store Store
+	// edited are the objects after the fixes so far, nil where that is not known.
+	edited map[Object][]byte
+}
+
+// NewLedger starts from the stored objects.
+func NewLedger(store Store) *Ledger { return &Ledger{store, map[Object][]byte{}} }
+
+// Undo records a fix, and returns what restores the state before it. It is empty for a fix that changes nothing.
+func (l *Ledger) Undo(fix Steps) Undo {
+	var u Undo
+	var idle Steps
+	for _, step := range fix {
+		switch {
+		case step.Effect == Reads, step.Transient:
+		case len(step.Undo) > 0:
+			u.Steps = step.Undo.Then(u.Steps)
+			if step.Effect == Deletes {
+				u.Lost = appendNew(u.Lost, cmp.Or(step.Final, lostForGood))
+			}
+		case step.Final != "":
+			u.Lost = appendNew(u.Lost, step.Final)
+		case step.Effect == Deletes && !slices.ContainsFunc(step.Edits, func(e Edit) bool { return e.Type == TypeDelete }):
+			u.Lost = appendNew(u.Lost, lostForGood)
+		case len(step.Edits) == 0:
+			u.Unknown = appendNew(u.Unknown, "No undo is known for this command.")
+		default:
+			for _, e := range step.Edits {
+				idle = idle.Then(l.undoEdit(&u, e, len(step.Pipeline) > 0))
+			}
+		}
+	}
+	if len(u.Steps)+len(u.Lost)+len(u.Unknown) == 0 {
+		u.Steps = idle
+	}
+	return u
+}
+
+const lostForGood = "What this deletes cannot be restored."
+
+// undoEdit adds the inverse of an edit to u. If the edit changes nothing, it returns the inverse instead.
+func (l *Ledger) undoEdit(u *Undo, e Edit, runs bool) (idle Steps) {
+	var steps Steps
+	changes := true
+	switch e.Type {
+	case TypeDelete:
+		u.Lost = appendNew(u.Lost, fmt.Sprintf("A deleted %s cannot be restored.", e.Kind))
+	case TypeCreate:
+		if steps = Delete(e.Object); e.CopyOf != "" && e.Kind == "Pod" {
+			u.Conditions = appendNew(u.Conditions, fmt.Sprintf("It deletes the copy, so run it only while pod %s exists.", e.CopyOf))
+		}
+	default:
+		before := l.object(e.Object)
+		inverse, differs, err := l.invert(e, before)
+		if err != nil {
+			steps = u.rollBack(e, before, runs)
+		} else if why := l.store.Refuses(e, inverse); why != "" {
+			u.Lost = appendNew(u.Lost, why)
+		} else {
+			steps, changes = commandOf(inverse), differs
+		}
+	}
+	if !runs {
+		steps = steps.Manual()
+	}
+	if !changes {
+		return steps
+	}
+	u.Steps = steps.Then(u.Steps)
+	return nil
+}
+
+func (l *Ledger) object(o Object) []byte {
+	if data, edited := l.edited[o]; edited {
+		return data
+	}
+	data, err := l.store.ObjectJSON(o)
+	if err != nil {
+		return nil
+	}
+	return data
+}
+
+// invert records the edit and returns its inverse.
+func (l *Ledger) invert(e Edit, before []byte) (inverse Edit, changes bool, err error) {
+	if before == nil {
+		return inverse, false, errNotRead
+	}
+	after, err := e.Apply(before, goTypeOf(e.Object))
+	if l.edited[e.Object] = after; err != nil {
+		return inverse, false, err
+	}
+	return e.inverse(before, after, func(path []string, old any) bool { return l.store.Exact(e.Object, path, old) })
+}
+
+// rollBack undoes an edit whose old values were not read. The cluster has them only for the template of a workload with revisions.
+func (u *Undo) rollBack(e Edit, before []byte, runs bool) Steps {
+	var stored struct{ Spec struct{ Paused bool } }
+	_ = json.Unmarshal(before, &stored) // without the object, kubectl itself refuses a paused Deployment
+	steps := Rollout("undo", e.Object)
+	again := slices.ContainsFunc(u.Steps, func(s Step) bool { return steps.Equal(Steps{s}) }) // two revisions
+	if runs && e.RollsOut() && !stored.Spec.Paused && !again {
+		u.Conditions = appendNew(u.Conditions, "It returns to the previous revision, so run it only if the fix made the latest one.")
+		return steps
+	}
+	u.Unknown = appendNew(u.Unknown, "No undo: the old values were not read, so save them first.")
+	return nil
+}
+
+// RollsOut reports whether the edit changes nothing but the pod template of a workload that keeps revisions.
+func (e Edit) RollsOut() bool {
+	if !slices.Contains([]string{"Deployment", "StatefulSet", "DaemonSet"}, e.Kind) {
+		return false
+	}
+	if e.Type == TypeJSON {
+		var ops []Op
+		return json.Unmarshal(e.Patch, &ops) == nil && !slices.ContainsFunc(ops, func(op Op) bool { return !strings.HasPrefix(op.Path, "/spec/template/") })
+	}
+	patch := decodeObject(e.Patch)
+	spec, _ := patch["spec"].(map[string]any)
+	return len(patch) == 1 && len(spec) == 1 && spec["template"] != nil
+}
+
+// commandOf is the command that applies a patch.
+func commandOf(e Edit) Steps {
+	replicas, scales := e.Replicas()
+	switch {
+	case e.Kind == KubeletKind:
+		return KubeletConfig(e.Name, e.Patch)
+	case scales:
+		return Scale(e.Object, replicas)
+	case e.Subresource == "resize":
+		return resize(e)
+	}
+	return patchOf(e.Type, e.Object, e.Patch)
+}
+
+// Replicas is the number that an edit of the scale subresource sets.
+func (e Edit) Replicas() (n int64, ok bool) {
+	var patch struct{ Spec struct{ Replicas *int64 } }
+	if e.Subresource != "scale" || json.Unmarshal(e.Patch, &patch) != nil || patch.Spec.Replicas == nil {
+		return 0, false
+	}
+	return *patch.Spec.Replicas, true
+}
+
+func appendNew(list []string, item string) []string {
+	if slices.Contains(list, item) {
+		return list
+	}
+	return append(list, item)
+}

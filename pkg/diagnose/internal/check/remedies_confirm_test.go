@@ -1,0 +1,28 @@
+package check
+
+import (
+	"testing"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+func TestDestructiveFixNeedsTwoSources(t *testing.T) {
+	steps := change.Kubectl(change.Deletes, "", "drain", "n", "--force").Destructive(change.Describe(change.Node("n")))
+	file, log := report.Evidence{Source: "node:/var/lib/kubelet/cpu_manager_state"}, report.Evidence{Source: "kubelet:log"}
+	for name, c := range map[string]struct {
+		confidence report.Confidence
+		because    []report.Evidence
+		first      change.Effect
+	}{
+		"two sources": {report.Proven, []report.Evidence{file, log}, change.Deletes},
+		"one source":  {report.Proven, []report.Evidence{file, file}, change.Reads},
+		"not proven":  {report.Likely, []report.Evidence{file, log}, change.Reads},
+	} {
+		f := report.Finding{Confidence: c.confidence, Because: c.because, Remedies: []report.Remedy{{Steps: steps}}}
+		rankRemedies(&f)
+		if first, last := f.Remedies[0].Steps, f.Remedies[len(f.Remedies)-1].Steps; !first.Runnable() || first.Effect() != c.first || !last.Equal(steps) {
+			t.Errorf("%s: %+v", name, f.Remedies)
+		}
+	}
+}

@@ -1,0 +1,55 @@
+package render
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// UndoText is an undo as sentences and as text to paste. Edits that no command makes are comments there. Both are empty for nil.
+func UndoText(u *report.Undo) (sentences, script string) {
+	if u == nil {
+		return "", ""
+	}
+	var lines []string
+	if u.Command != "" {
+		lines = append(lines, u.Command)
+	}
+	for _, e := range u.Edits {
+		if u.Command == "" {
+			lines = append(lines, strings.TrimSpace(fmt.Sprintf("# %s: %s %s", e.Object, e.Type, e.Patch)))
+		}
+	}
+	if u.Command == "" && len(lines) > 0 {
+		sentences = "Restore the old values where you made the change."
+	}
+	return strings.Join(strings.Fields(sentences+" "+u.Condition+" "+u.Irreversible), " "), strings.Join(lines, "\n")
+}
+
+func (p *page) undo(indent, width int, u *report.Undo) {
+	sentences, script := UndoText(u)
+	label := "Undo"
+	if sentences != "" {
+		p.labelled(indent, label, width, p.palette.plain, sentences)
+		label = ""
+	}
+	p.verbatim(indent, label, width, p.palette.command, script)
+}
+
+func markdownUndo(b *strings.Builder, label string, u *report.Undo) {
+	if u == nil {
+		return
+	}
+	sentences, script := UndoText(u)
+	b.WriteString("\n" + strings.TrimSpace("**"+label+":** "+markdownText(sentences)) + "\n")
+	fence(b, "sh", escapeLines(script))
+}
+
+func escapeLines(text string) string {
+	var b strings.Builder
+	for line := range strings.Lines(text) {
+		b.WriteString(Escape(strings.TrimSuffix(line, "\n")) + "\n")
+	}
+	return b.String()
+}
