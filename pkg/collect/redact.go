@@ -117,16 +117,16 @@ func redactVariable(v map[string]any) {
 	v["value"] = strings.Join(kept, " ")
 }
 
-// sizing keeps the known programs and the sizing flags among arguments.
+// sizing keeps the known programs and the sizing flags among arguments, and the place of a jar, main class or script.
 func sizing(arguments []any) []any {
-	var all strings.Builder
-	for _, argument := range arguments {
-		text, _ := argument.(string)
-		all.WriteString(text + " ")
+	texts := make([]string, len(arguments))
+	for i, argument := range arguments {
+		texts[i], _ = argument.(string)
 	}
-	command := program.Parse(all.String())
-	words := append(command.Words(), otherJVMOptions(all.String())...)
-	if m := workerOption().FindStringSubmatch(all.String()); m != nil && len(command.Programs) == 0 {
+	all := strings.Join(texts, " ")
+	command, words := program.Reduce(texts...)
+	words = append(words, otherJVMOptions(all)...)
+	if m := workerOption().FindStringSubmatch(all); m != nil && len(command.Programs) == 0 {
 		words = append(words, "-w"+m[1])
 	}
 	kept := []any{}

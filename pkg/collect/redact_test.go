@@ -16,6 +16,8 @@ func TestRedactVariablesAndArguments(t *testing.T) {
 		{`{"env":[{"name":"K","valueFrom":{"secretKeyRef":{"name":"s","key":"k"}}}]}`, `{"env":[{"name":"K","valueFrom":{"secretKeyRef":{"key":"k","name":"s"}}}]}`},
 		{`{"env":[{"name":"K","value":7}]}`, `{"env":[{"name":"K"}]}`},
 		{`{"command":["java","-XX:+UseSerialGC"],"args":["-Xmx1g;hush","-XX:OnOutOfMemoryError=hush",7]}`, `{"args":["-Xmx1g"],"command":["java","-XX:+UseSerialGC"]}`},
+		{`{"command":["java","-jar","hush.jar"],"args":["-Xmx1g"]}`, `{"args":["-Xmx1g"],"command":["java","MAIN"]}`},
+		{`{"command":["node"],"args":["hush.js","--max-old-space-size=64"]}`, `{"args":["MAIN","--max-old-space-size=64"],"command":["node"]}`},
 		{`{"args":["--requirepass","hush","--maxmemory","96mb","--maxmemory-policy","hush"]}`, `{"args":["--maxmemory=96mb"]}`},
 		{`{"command":["/hush/gunicorn"],"args":["-w","4","-p","1234","hush:app"]}`, `{"args":["-w4"],"command":["gunicorn"]}`},
 		{`{"env":[{"name":"GUNICORN_CMD_ARGS","value":"-w3"},{"name":"DOTNET_GCHeapHardLimit","value":"0xC800000"}]}`, `{"env":[{"name":"GUNICORN_CMD_ARGS","value":"--workers=3"},{"name":"DOTNET_GCHeapHardLimit","value":"0xC800000"}]}`},

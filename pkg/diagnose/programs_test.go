@@ -2,6 +2,7 @@ package diagnose
 
 import (
 	"encoding/json"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -18,7 +19,7 @@ import (
 )
 
 // TestRecordedPrograms replays bundles of `make e2e-programs`. Each fix in cured.json cured its program there, so a change to one
-// needs a new run.
+// needs a new run. One that is marked as advice set a variable whose chain the bundle does not show, so it is named, not printed as a command.
 func TestRecordedPrograms(t *testing.T) {
 	var incidents []struct {
 		Bundle   string
@@ -26,6 +27,7 @@ func TestRecordedPrograms(t *testing.T) {
 		Reason   report.Reason
 		Settings []report.Setting
 		Edits    any
+		Advice   bool
 	}
 	data, err := os.ReadFile(filepath.Join("testdata", "programs", "cured.json"))
 	if err == nil {
@@ -36,9 +38,14 @@ func TestRecordedPrograms(t *testing.T) {
 	}
 	for _, c := range incidents {
 		t.Run(c.Bundle, func(t *testing.T) {
-			answer := recordedProgram(t, c.Bundle).Answer
+			r := recordedProgram(t, c.Bundle)
+			answer := r.Answer
 			if answer.Code != c.Code || answer.Reason != c.Reason || answer.Fix == nil {
 				t.Fatalf("answer %+v, want %s/%s with a fix", answer, c.Code, c.Reason)
+			}
+			if c.Advice {
+				advises(t, r, fmt.Sprint(c.Edits))
+				return
 			}
 			var got struct{ Edits any }
 			data, err := json.Marshal(answer.Fix)
@@ -52,6 +59,21 @@ func TestRecordedPrograms(t *testing.T) {
 				t.Errorf("(-cured +printed)\n%s", diff)
 			}
 		})
+	}
+}
+
+// advises checks that the answer names the options of the edit that cured, and that its command sets no variable.
+func advises(t *testing.T, r report.Report, cured string) {
+	t.Helper()
+	remedies := r.Findings[r.LeadIndex()].Remedies
+	var options []string
+	for _, s := range remedies[len(remedies)-1].Settings {
+		options = append(options, s.Argument)
+	}
+	named, fix := strings.Join(options, " "), r.Answer.Fix
+	setsVariable := len(fix.Edits) > 0 && strings.Contains(string(fix.Edits[0].Patch), `"env"`)
+	if !strings.Contains(cured, "value:"+named+"]") || !strings.Contains(fix.Summary, named) || setsVariable {
+		t.Errorf("advice %q in %+v, but the cure was %s", named, fix, cured)
 	}
 }
 

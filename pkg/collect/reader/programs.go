@@ -71,10 +71,18 @@ func allowlist() string {
 			fmt.Fprintf(&b, "%s[%q] = %q\n", array, key, value)
 		}
 	}
-	fmt.Fprintf(&b, "BEGIN {\nnumber = %q\nlongest = %d\n", "^"+program.NumberPattern+"$", program.MaxValue)
-	for _, r := range program.Runtimes {
-		set("programs", "", r.Programs...)
+	fmt.Fprintf(&b, "BEGIN {\nnumber = %q\nlongest = %d\nmain = %q\n", "^"+program.NumberPattern+"$", program.MaxValue, program.Main)
+	for _, r := range program.Runtimes() {
+		if r.RunsOn == "" {
+			set("programs", "", r.Programs...)
+		}
+		if r.Launcher != nil {
+			set("launchers", " "+strings.Join(r.Launcher.ValueOptions, " ")+" ", r.Programs...)
+		}
 		for _, s := range r.Settings {
+			if s.Form == program.Key {
+				continue
+			}
 			set("forms", forms[s.Form], append([]string{s.Name}, s.Aliases...)...)
 			set("words", "", s.Words...)
 			for _, name := range slices.Sorted(maps.Keys(s.Short)) {

@@ -66,7 +66,7 @@ command_lines() {
 	set -- head
 	[ -z "$skip" ] || ! timeout 5 sleep 0 2>/dev/null || set -- timeout 5 head
 	{
-		each_program cmdline | xargs -0 -s 100000 "$@" -v -c "$most_command" "$mark/dev/null" | tr '\000' ' ' |
+		each_program cmdline | xargs -0 -s 100000 "$@" -v -c "$most_command" "$mark/dev/null" | tr '\000' '\001' |
 			awk -v "header===> $mark" -v "most=$most_command" "$reduce"
 	} 2>/dev/null
 }

@@ -45,6 +45,8 @@ func TestCommandLinesAreReducedOnTheNode(t *testing.T) {
 		{"postgres|-c|shared_buffers=256MB|--work-mem=64MB|-c|ssl_passphrase_command=MARKER", "postgres shared_buffers=256MB work_mem=64MB"},
 		{"redis-server|--requirepass|4242424242|--maxmemory|96mb|--maxmemory-policy|allkeys-lru", "redis-server --maxmemory=96mb --maxmemory-policy=allkeys-lru"},
 		{"node|--max_old_space_size=48|MARKER.js", "node --max-old-space-size=48"},
+		{"node|-r|MARKER|--max-semi-space-size=8|MARKER.js|--max-old-space-size=48", "node --max-semi-space-size=8 MAIN --max-old-space-size=48"},
+		{"java|-XX:OnError=kill MARKER\nMARKER|-cp|MARKER|-Xms1g|-jar|MARKER.jar|-Xmx1g", "java -Xms1g MAIN -Xmx1g"},
 		{"xz|-T8", "xz --threads=8"},
 		{"driver|--role|node|--workers|MARKER|-XmxMARKER|-Xmx1gMARKER|--threads=4242424242424242424242|--preload=MARKER", "... node"},
 		{"MARKER|\n==> /proc/1/cmdline <==\n|\xff\x1b[31m", ""},

@@ -1,6 +1,7 @@
 package program
 
 import (
+	"cmp"
 	"math"
 	"regexp"
 	"slices"
@@ -12,7 +13,7 @@ import (
 // Flag is an allowlisted setting with its value.
 type Flag struct {
 	Setting
-	// Runtime is the row that has the setting, "" if many programs share it.
+	// Runtime is the one that reads the setting, "" if many programs share it.
 	Runtime Name
 	Value   string
 	// Bytes is the value of a size, Number that of a count or percentage. Both are 0 for a word such as "off".
@@ -49,7 +50,11 @@ func (f Flag) with(value string) (Flag, bool) {
 	}
 	digits := strings.TrimRight(value, "kKmMgGtTibB")
 	n, err := strconv.ParseFloat(digits, 64)
-	suffix := strings.ToLower(value[len(digits):])
+	suffix := value[len(digits):]
+	if f.Suffixes != nil && (strings.Contains(digits, ".") || suffix != "" && !slices.Contains(f.Suffixes, suffix)) {
+		return f, false
+	}
+	suffix = strings.ToLower(suffix)
 	return f.scaled(n, suffix), err == nil && (f.Unit > 0 || suffix == "" && n < 1e6)
 }
 
@@ -69,18 +74,23 @@ func (f Flag) scaled(n float64, suffix string) Flag {
 	return f
 }
 
-// spellings maps each name and alias to its setting, and each short option as "PROGRAM -x".
+// spellings maps each name and alias to its first setting. It has each short option, and each name that only some programs have,
+// as "PROGRAM NAME" too.
 var spellings = sync.OnceValue(func() map[string]Flag {
 	index := map[string]Flag{}
-	for _, r := range Runtimes {
+	for _, r := range Runtimes() {
 		for _, s := range r.Settings {
-			f := Flag{Setting: s, Runtime: r.Name}
-			index[s.Name] = f
-			for _, alias := range s.Aliases {
-				index[alias] = f
+			names := append([]string{s.Name}, s.Aliases...)
+			for _, program := range s.Programs {
+				names = append(names, program+" "+s.Name)
 			}
 			for program, option := range s.Short {
-				index[program+" "+option] = f
+				names = append(names, program+" "+option)
+			}
+			for _, name := range names {
+				if _, taken := index[name]; !taken && s.Form != Key {
+					index[name] = Flag{Setting: s, Runtime: cmp.Or(r.RunsOn, r.Name)}
+				}
 			}
 		}
 	}
@@ -94,12 +104,20 @@ type Command struct {
 	// Direct is set if the first of them is the executable. Otherwise it is an argument, which may mean something else.
 	Direct bool
 	Flags  []Flag
+	// Ignored are the flags of a runtime that follow its jar, main class or script, and so go to the application.
+	Ignored []Flag
+	// HasMain is set if it names that jar, class or script.
+	HasMain bool
 }
 
-// Omitted stands for words that were not kept.
-const Omitted = "..."
+const (
+	// Omitted stands for words that were not kept.
+	Omitted = "..."
+	// Main stands for the jar, main class or script, whose name is not kept.
+	Main = "MAIN"
+)
 
-// Words spells the command so that parsing it again gives the same result.
+// Words spells the command so that parsing it again gives the same programs and flags.
 func (c Command) Words() []string {
 	var words []string
 	if len(c.Programs) > 0 && !c.Direct {
@@ -109,6 +127,12 @@ func (c Command) Words() []string {
 	for _, f := range c.Flags {
 		words = append(words, f.String())
 	}
+	if len(c.Ignored) > 0 {
+		words = append(words, Main)
+	}
+	for _, f := range c.Ignored {
+		words = append(words, f.String())
+	}
 	return words
 }
 
@@ -116,36 +140,73 @@ func (c Command) Words() []string {
 const maxFlags = 64
 
 // Parse reduces arguments to known programs and allowlisted flags. An argument may be a shell command or a whole /proc/PID/cmdline.
-func Parse(arguments ...string) Command {
-	words := strings.FieldsFunc(strings.Join(arguments, " "), func(r rune) bool { return r <= ' ' || r == '"' || r == '\'' || r == ';' })
+func Parse(arguments ...string) Command { return parse(split(arguments), map[Name]*position{}) }
+
+// Reduce is what a bundle keeps of a container's command or args. The two lists are reduced apart, so each keeps a [Main] that
+// may matter when they are parsed together.
+func Reduce(arguments ...string) (Command, []string) {
+	words := split(arguments)
+	c := parse(words, map[Name]*position{})
+	if c.HasMain && len(c.Ignored) == 0 {
+		return c, append(c.Words(), Main)
+	}
+	if !slices.ContainsFunc(c.Programs, Launches) { // the other list may name the launcher
+		positions := map[Name]*position{}
+		for _, r := range Runtimes() {
+			if r.Launcher != nil {
+				positions[r.Name] = &position{valueOptions: r.Launcher.ValueOptions}
+			}
+		}
+		return c, parse(words, positions).Words()
+	}
+	return c, c.Words()
+}
+
+// Launches reports whether a program is the executable of a [Launcher].
+func Launches(program string) bool { return Lookup(runtimeOfProgram()[program]).Launcher != nil }
+
+func parse(words []word, positions map[Name]*position) Command {
 	var c Command
 	program := ""
-	for i, word := range words {
+	for i, w := range words {
 		next := ""
 		if i+1 < len(words) {
-			next = words[i+1]
+			next = words[i+1].text
 		}
-		if f, ok := parseFlag(program, word, next); ok {
+		f, isFlag := parseFlag(program, w.text, next)
+		runtime, name, isProgram := Recognize(w.text)
+		isProgram = isProgram && w.text[0] != '-' && !strings.Contains(w.text, "=")
+		for _, at := range positions {
+			at.advance(w, isFlag || isProgram)
+			c.HasMain = c.HasMain || at.pastMain
+		}
+		switch at := positions[f.Runtime]; {
+		case isFlag && at != nil && at.pastMain && f.Form != Variable:
+			c.Ignored = append(c.Ignored, f)
+		case isFlag:
 			c.Flags = append(c.Flags, f)
-		} else if _, name, ok := Recognize(word); ok && word[0] != '-' && !strings.Contains(word, "=") {
+		case isProgram:
 			c.Direct = c.Direct || i == 0
 			if program = name; !slices.Contains(c.Programs, name) {
 				c.Programs = append(c.Programs, name)
 			}
+			if launcher := Lookup(runtime).Launcher; launcher != nil {
+				positions[runtime], c.HasMain = &position{valueOptions: launcher.ValueOptions, inShell: !w.whole}, false
+			}
 		}
 	}
-	c.Flags = c.Flags[max(0, len(c.Flags)-maxFlags):]
+	c.Flags, c.Ignored = c.Flags[max(0, len(c.Flags)-maxFlags):], c.Ignored[max(0, len(c.Ignored)-maxFlags):]
 	return c
 }
 
 func parseFlag(program, word, next string) (Flag, bool) {
 	name, value, assigned := strings.Cut(word, "=")
 	if f, ok := spellings()[name]; ok {
+		if own, ok := spellings()[program+" "+name]; ok {
+			f = own
+		}
 		if !assigned && f.Form == Option {
 			value = next
-		}
-		if program == "sidekiq" && f.Role == Workers { // its workers are threads of one process
-			f.Role = Threads
 		}
 		return f.with(value)
 	}
@@ -174,18 +235,17 @@ func IsVariable(name string) bool { return spellings()[name].Form == Variable }
 
 // HoldsOptions reports whether an environment variable holds flags.
 func HoldsOptions(name string) bool {
-	return slices.ContainsFunc(Runtimes, func(r Runtime) bool {
-		return slices.ContainsFunc(r.Options, func(o Options) bool { return o.Name == name })
-	})
+	_, ok := OptionsNamed(name)
+	return ok
 }
 
 // ParseOptions returns the flags in an environment variable such as JAVA_TOOL_OPTIONS.
 func ParseOptions(name, value string) []Flag {
-	if value == "" || !HoldsOptions(name) {
+	o, ok := OptionsNamed(name)
+	if value == "" || !ok {
 		return nil
 	}
-	if name == "GUNICORN_CMD_ARGS" {
-		return Parse("gunicorn", value).Flags
-	}
-	return Parse(value).Flags
+	// A variable has no operand, so a word that looks like one is part of an option's value.
+	c := Parse(o.Program, value)
+	return append(c.Flags, c.Ignored...)
 }

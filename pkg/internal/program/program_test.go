@@ -39,9 +39,78 @@ func TestFlagValues(t *testing.T) {
 			t.Errorf("%s: %+v", c.line, f)
 		}
 	}
-	for _, line := range []string{"nc -w 5", "gunicorn -c 8", "--workers", "--workers=4g", "-Xmx", "-Xmx$HEAP", "-Xmx-1", "--workers=NaN"} {
+	for _, line := range []string{"nc -w 5", "gunicorn -c 8", "--workers", "--workers=4g", "-Xmx", "-Xmx$HEAP", "-Xmx-1", "--workers=NaN", "GOMEMLIMIT=400Mi", "GOMEMLIMIT=1.5GiB", "pm.max_children=5"} {
 		if f := Parse(line).Flags; len(f) > 0 {
 			t.Errorf("%s: %+v", line, f)
+		}
+	}
+}
+
+// A runtime reads its flags only up to the jar, main class or script. "|" separates arguments.
+func TestFlagsByPosition(t *testing.T) {
+	for line, want := range map[string]string{
+		"java|-jar|/app.jar|-Xmx1g":                                "java MAIN -Xmx1g",
+		"java|-jar|-Xmx1g|/app.jar":                                "java -Xmx1g",
+		"java|-Xmx1g|-cp|lib|-Xms1g|shop.Main|-Xmx2g":              "java -Xmx1g -Xms1g MAIN -Xmx2g",
+		"java|-cp|/opt/python|Main|-Xmx1g":                         "java python MAIN -Xmx1g",
+		"java|-XX:OnError=kill -9 now|@options|$(OPTIONS)|-Xmx1g":  "java -Xmx1g",
+		"node|-r|./trace.js|--max-old-space-size=64|server.js":     "node --max-old-space-size=64",
+		"node|.|--max-old-space-size=64|--threads=2":               "node --threads=2 MAIN --max-old-space-size=64",
+		`sh|-c|exec java -Dname="a b" $OPTS -Xmx1g "a.jar" -Xms1g`: "... java -Xmx1g MAIN -Xms1g",
+		"sh|-c|java $(cat a b) -Xmx1g -jar a.jar":                  "... java -Xmx1g",
+		"sh|-c|java Setup && java -Xmx1g Main":                     "... java -Xmx1g",
+		"start.sh|server|-Xmx1g":                                   "-Xmx1g",
+		"java node -Xmx1g":                                         "java node -Xmx1g", // as older bundles have it
+	} {
+		if got := strings.Join(Parse(strings.Split(line, "|")...).Words(), " "); got != want {
+			t.Errorf("%s: %q, want %q", line, got, want)
+		}
+	}
+}
+
+// A container's command and args are reduced apart, and must then mean what they meant together.
+func TestReduceKeepsPosition(t *testing.T) {
+	for _, c := range [][2]string{
+		{"java|-jar|MARKER.jar", "-Xmx1g"}, {"java", "-jar|MARKER.jar|-Xmx1g"}, {"java|-jar", "MARKER.jar|-Xmx1g"}, {"java", "-cp|MARKER|-Xmx1g|Main"},
+		{"node", "MARKER.js|--max-old-space-size=64"}, {"MARKER.sh", "server|-Xmx1g"}, {"sh|-c", "export A='-Xms1g -Xmx1g'; java $A MARKER"},
+	} {
+		command, args := strings.Split(c[0], "|"), strings.Split(c[1], "|")
+		_, keptCommand := Reduce(command...)
+		_, keptArgs := Reduce(args...)
+		_, again := Reduce(keptArgs...)
+		kept := slices.Concat(keptCommand, keptArgs)
+		got, want := Parse(kept...), Parse(slices.Concat(command, args)...)
+		if !reflect.DeepEqual(got.Flags, want.Flags) || !reflect.DeepEqual(got.Ignored, want.Ignored) || !slices.Equal(again, keptArgs) || strings.Contains(strings.Join(kept, " "), "MARKER") {
+			t.Errorf("%q is kept as %q", c, kept)
+		}
+	}
+}
+
+// The table has only what its users understand, and each size is written so that it is read back.
+func TestTable(t *testing.T) {
+	known := func(reason Reason) bool { return reason == "" || Match{Reason: reason}.Signature().Reason == reason }
+	for _, r := range Runtimes() {
+		if Lookup(r.RunsOn).Name != r.RunsOn || !known(r.Logged) || (r.File.Name == "") != (r.File.Syntax == "") {
+			t.Errorf("%s: unknown runtime or message, or half a file", r.Name)
+		}
+		for _, o := range r.Options {
+			if !known(o.Logged) {
+				t.Errorf("%s: unknown message", o.Name)
+			}
+		}
+		for _, s := range r.Settings {
+			if s.Role == "" || !slices.Contains([]Form{Option, Assigned, Joined, Switch, Variable, Key}, s.Form) {
+				t.Errorf("%s: role %q, form %q", s.Name, s.Role, s.Form)
+			}
+			for _, name := range s.Companions {
+				if _, ok := Named(name); !ok {
+					t.Errorf("%s: unknown companion %s", s.Name, name)
+				}
+			}
+			const size = 768 << 20
+			if f, ok := (Flag{Setting: s}).with(s.Value(size)); s.Unit > 0 && (!ok || f.Bytes != size) {
+				t.Errorf("%s is read as %d bytes", f, f.Bytes)
+			}
 		}
 	}
 }
@@ -61,7 +130,10 @@ var messages = []struct {
 	{"Started Shop in 41.2 seconds (process running for 47.9)", JVMStarted, map[string]float64{"seconds": 47.9}},
 	{"FATAL ERROR: Reached heap limit Allocation failed - JavaScript heap out of memory", NodeJSHeapFull, nil},
 	{"[1:0x55d0]  912 ms: Mark-Compact (reduce) 47.1 (49.9) -> 46.5 (50.2) MB, 3.10 / 0.00 ms", NodeJSLastGC, map[string]float64{"usedMiB": 46.5, "totalMiB": 50.2}},
+	{"Picked up _JAVA_OPTIONS: -Dkey=a -Xmx64m", JVMOverridePickedUp, map[string]float64{"heapMiB": 64}},
+	{"Calculated JVM Memory Configuration: -Xmx449026K -Xss1M (Total Memory: 1G)", BuildpackSizedJVM, nil},
 	{"fatal error: runtime: out of memory", GoOutOfMemory, nil},
+	{"fatal error: malformed GOMEMLIMIT; see `go doc runtime/debug.SetMemoryLimit`", GoMemLimitMalformed, nil},
 	{"maxprocs: Updating GOMAXPROCS=2: determined from CPU quota", GoMaxProcs, map[string]float64{"procs": 2}},
 	{"Unhandled exception. System.OutOfMemoryException: Exception of type", DotNetHeapFull, nil},
 	{"Out of memory.", DotNetOutOfMemory, nil},
@@ -130,7 +202,7 @@ func TestRuntimesPage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, r := range Runtimes {
+	for _, r := range Runtimes() {
 		wanted := []string{r.Versions, r.Docs}
 		for _, s := range r.Settings {
 			wanted = append(wanted, "`"+s.Name+"`")
@@ -149,6 +221,7 @@ func TestRuntimesPage(t *testing.T) {
 // What is kept of a command line is the same when it is reduced again, and has no other word than those of the table.
 func FuzzParse(f *testing.F) {
 	f.Add("python3\x00/bin/gunicorn\x00-w\x004\x00--key=MARKER")
+	f.Add("java\x00-Xms1g\x00MARKER\x00node\x00-Xmx1g")
 	f.Add("sh -c 'exec java -Xmx1g;MARKER' DOTNET_GCHeapCount=c")
 	f.Fuzz(func(t *testing.T, line string) {
 		words := Parse(line).Words()

@@ -3,12 +3,11 @@
 package program
 
 import (
-	"path"
-	"slices"
+	"fmt"
 	"strings"
 )
 
-// Name identifies a row of [Runtimes].
+// Name identifies a row of [Runtimes]. Only the rows that rules treat specially have a constant.
 type Name string
 
 const (
@@ -52,73 +51,139 @@ const (
 	Connections        Role = "Connections"
 	ParallelWorkers    Role = "ParallelWorkers"
 	Workers            Role = "Workers" // processes
+	SpareWorkers       Role = "SpareWorkers"
+	ScriptMemory       Role = "ScriptMemory" // what one script or request may allocate
 	Preload            Role = "Preload"
 	CPUs               Role = "CPUs"    // the number of CPUs that the runtime sizes itself for
 	Threads            Role = "Threads" // the size of a pool
 	GCThreads          Role = "GCThreads"
 )
 
-// Runtime is one row of the table.
+// Runtime is one row of the table: a runtime, a server, or an application that runs on one of them.
 type Runtime struct {
-	Name Name
+	Name Name `json:"name"`
 	// Programs are the names of its executables, without a version suffix.
-	Programs []string
+	Programs []string `json:"programs"`
 	// Retitles is set if it overwrites its command line, so that a flag missing there proves nothing.
-	Retitles bool
-	// ConfigFile is where its settings usually are, if not in flags. It is never read.
-	ConfigFile string
+	Retitles bool      `json:"retitles"`
+	Launcher *Launcher `json:"launcher"`
 	// Settings of the same role are in order of preference for a fix.
-	Settings []Setting
+	Settings []Setting `json:"settings"`
 	// Options are the environment variables that hold flags, from lowest to highest precedence.
-	Options []Options
+	Options []Options `json:"options"`
+	// Argument is how its command line takes a setting, with NAME and VALUE, if that differs from the setting's form.
+	Argument string `json:"argument"`
+	File     File   `json:"file"`
+
 	// HeapPercent is the default heap ceiling as a percentage of the memory limit, 0 if it has none that can be relied on.
-	HeapPercent float64
-	// OffHeap is what uses memory outside the heap ceiling.
-	OffHeap string
-	// SeesCPULimit is set if current versions size their threads by the CPU limit, not by the node's CPUs.
-	SeesCPULimit bool
-	// Versions says where the row applies, and Docs where it was checked.
-	Versions, Docs string
+	HeapPercent float64 `json:"heapPercent"`
+	// Bounded is set if it fills a heap, pool or cache by design, so that growth may level off.
+	Bounded bool `json:"bounded"`
+	// OffHeap is what uses memory outside the heap ceiling, and Profiler what finds a leak.
+	OffHeap  string `json:"offHeap"`
+	Profiler string `json:"profiler"`
+	// Threads says how to run {n} threads.
+	Threads string `json:"threads"`
+
+	// RunsOn is set for an application. It is recognized by a process in Programs, by the end of its repository in Images, by one
+	// of its variables in the pod spec, or by the Logged message. Its settings, options and texts replace those of its runtime.
+	RunsOn Name     `json:"runsOn"`
+	Images []string `json:"images"`
+	Logged Reason   `json:"logged"`
+	// SinceMajor is the first major version of those images to which the row applies.
+	SinceMajor int `json:"sinceMajor"`
+	// SizesItself is set if it computes its heap ceiling from the memory limit at each start, unless it is given one.
+	SizesItself bool `json:"sizesItself"`
+	// EqualCompanions is set if it starts only when a setting and its companions are equal.
+	EqualCompanions bool `json:"equalCompanions"`
+	// Ignores are the variables of its runtime that its start script unsets.
+	Ignores []string `json:"ignores"`
+
+	// Versions says where the row applies, and Docs where it is documented.
+	Versions string `json:"versions"`
+	Docs     string `json:"docs"`
+}
+
+// Launcher describes a runtime that reads its own flags only up to the first operand, and passes the rest to the application.
+type Launcher struct {
+	// Main is what to call that operand.
+	Main string `json:"main"`
+	// ValueOptions take the next argument as their value.
+	ValueOptions []string `json:"valueOptions"`
+}
+
+// File is a program's configuration file. It is never read.
+type File struct {
+	Name string `json:"name"`
+	// Syntax is a line of it, with NAME and VALUE. NAME has no leading dashes.
+	Syntax string `json:"syntax"`
+	// Only is set if settings are not passed as arguments.
+	Only bool `json:"only"`
 }
 
 // Options is an environment variable that holds flags.
 type Options struct {
-	Name string
+	Name string `json:"name"`
+	// Program is the one whose short options it may have.
+	Program string `json:"program"`
 	// Script is set if only a start script reads it, and passes it on the command line.
-	Script bool
+	Script bool `json:"script"`
 	// Overrides is set if it takes precedence over the command line.
-	Overrides bool
+	Overrides bool `json:"overrides"`
+	// Logged is the message by which the runtime reports that it is set.
+	Logged Reason `json:"logged"`
+	// Tested is as in [Setting].
+	Tested bool `json:"tested"`
 }
 
-// Setting is one allowlisted setting.
+// Setting is one flag, variable or configuration key.
 type Setting struct {
-	Name string
-	Role Role
-	Form Form
+	Name string `json:"name"`
+	Role Role   `json:"role"`
+	Form Form   `json:"form"`
+	// Programs are the only ones to which it applies, if other programs use its name for something else.
+	Programs []string `json:"programs"`
 	// Aliases are other spellings of the name.
-	Aliases []string
+	Aliases []string `json:"aliases"`
 	// Short maps a program to its one-letter option, which means something else to other programs.
-	Short map[string]string
-	// Unit is the bytes that a number without a suffix stands for. It is 0 for counts and percentages.
-	Unit uint64
-	// Decimal is set if k, m and g are powers of 1000, and only kb, mb and gb powers of 1024.
-	Decimal bool
-	Hex     bool
-	// Words are the accepted values that are not numbers.
-	Words []string
+	Short map[string]string `json:"short"`
 	// Script is set for a variable that only a start script reads.
-	Script bool
+	Script bool `json:"script"`
+
+	// Unit is the bytes that a number without a suffix stands for. It is 0 for counts and percentages.
+	Unit Size `json:"unit"`
+	// Suffix is the one for MiB. Without it, a size is written in Unit.
+	Suffix string `json:"suffix"`
+	// Suffixes, if set, are the only ones that the program accepts, and only after a whole number.
+	Suffixes []string `json:"suffixes"`
+	// Decimal is set if k, m and g are powers of 1000, and only kb, mb and gb powers of 1024.
+	Decimal bool `json:"decimal"`
+	Hex     bool `json:"hex"`
+	// Words are the accepted values that are not numbers.
+	Words []string `json:"words"`
+	// Minimum is the smallest size with which the program starts.
+	Minimum Size `json:"minimum"`
+	// Companions name the settings that must not exceed it, or the program does not start.
+	Companions []string `json:"companions"`
+
+	// PerCPU is set if its default is the number of the node's CPUs.
+	PerCPU bool `json:"perCPU"`
+	// Computes is set if it sizes a pool of threads that compute. A smaller pool for I/O would only queue requests.
+	Computes bool `json:"computes"`
+	// Tested is set if TestProgramsAcceptCommands starts the real program with it. No other setting is printed as a command.
+	Tested bool `json:"tested"`
 }
 
 // Form is how a setting is written.
-type Form int
+type Form string
 
 const (
-	Option   Form = iota // NAME=VALUE or NAME VALUE
-	Assigned             // NAME=VALUE
-	Joined               // NAMEVALUE
-	Switch               // NAME
-	Variable             // in the environment, or NAME=VALUE in a shell command
+	Option   Form = ""         // NAME=VALUE or NAME VALUE
+	Assigned Form = "Assigned" // NAME=VALUE
+	Joined   Form = "Joined"   // NAMEVALUE
+	Switch   Form = "Switch"   // NAME
+	Variable Form = "Variable" // in the environment, or NAME=VALUE in a shell command
+	Key      Form = "Key"      // in a configuration file; it is never collected
 )
 
 // Format writes the setting with a value.
@@ -129,9 +194,18 @@ func (s Setting) Format(value string) string {
 	return s.Name + "=" + value
 }
 
-// Lookup returns the row of a runtime. The row without a name has the settings that many programs share.
-func Lookup(name Name) Runtime {
-	return Runtimes[max(0, slices.IndexFunc(Runtimes, func(r Runtime) bool { return r.Name == name }))]
+// Value writes a size as the setting takes it.
+func (s Setting) Value(bytes uint64) string {
+	const mib = 1 << 20
+	switch {
+	case s.Hex:
+		return fmt.Sprintf("%X", bytes)
+	case s.Suffix != "":
+		return fmt.Sprint(bytes/mib, s.Suffix)
+	case s.Unit > mib:
+		return fmt.Sprintf("%.2f", float64(bytes)/float64(s.Unit))
+	}
+	return fmt.Sprint(bytes / uint64(max(s.Unit, 1)))
 }
 
 // Setting returns the preferred setting for a role.
@@ -144,16 +218,17 @@ func (r Runtime) Setting(role Role) (Setting, bool) {
 	return Setting{}, false
 }
 
-// Recognize finds the runtime and program for a process name or the path of an executable.
-func Recognize(name string) (runtime Name, program string, ok bool) {
-	name, _, _ = strings.Cut(name, " ") // "gunicorn: worker", "puma 6.4"
-	name = strings.TrimRight(path.Base(name), "0123456789.:")
-	for _, r := range Runtimes {
-		if slices.Contains(r.Programs, name) {
-			return r.Name, name, true
-		}
+// AsArgument writes a setting for the program's command line.
+func (r Runtime) AsArgument(s Setting, value string) string {
+	if r.Argument == "" || s.Form == Variable {
+		return s.Format(value)
 	}
-	return "", "", false
+	return strings.NewReplacer("NAME", s.Name, "VALUE", value).Replace(r.Argument)
+}
+
+// AsLine writes a setting for the program's configuration file.
+func (r Runtime) AsLine(s Setting, value string) string {
+	return strings.NewReplacer("NAME", strings.TrimLeft(s.Name, "-"), "VALUE", value).Replace(r.File.Syntax)
 }
 
 // CatchesLikeGo reports whether SigCgt of /proc/PID/status is the Go runtime's, which installs a handler for every signal except

@@ -8,11 +8,14 @@ const (
 	JVMHeapFull            Reason = "JVMHeapFull"
 	JVMHeapSettingsInvalid Reason = "JVMHeapSettingsInvalid"
 	JVMCannotReserveMemory Reason = "JVMCannotReserveMemory"
-	JVMStarted             Reason = "JVMStarted"         // seconds, if the framework logs them
-	JVMOptionsPickedUp     Reason = "JVMOptionsPickedUp" // heapKiB, heapMiB, heapGiB, heapPercent or heapFraction
+	JVMStarted             Reason = "JVMStarted"          // seconds, if the framework logs them
+	JVMOptionsPickedUp     Reason = "JVMOptionsPickedUp"  // heapKiB, heapMiB, heapGiB, heapPercent or heapFraction
+	JVMOverridePickedUp    Reason = "JVMOverridePickedUp" // the same for _JAVA_OPTIONS, which older bundles count as JVMOptionsPickedUp
+	BuildpackSizedJVM      Reason = "BuildpackSizedJVM"
 	NodeJSHeapFull         Reason = "NodeJSHeapFull"
 	NodeJSLastGC           Reason = "NodeJSLastGC" // usedMiB, totalMiB: the heap after the last collection before a crash
 	GoOutOfMemory          Reason = "GoOutOfMemory"
+	GoMemLimitMalformed    Reason = "GoMemLimitMalformed"
 	GoMaxProcs             Reason = "GoMaxProcs" // procs
 	DotNetHeapFull         Reason = "DotNetHeapFull"
 	DotNetOutOfMemory      Reason = "DotNetOutOfMemory" // what .NET prints before it aborts, but not only .NET
@@ -41,6 +44,9 @@ const (
 	AllocationFailed       Reason = "AllocationFailed"
 )
 
+// pickedUp finds the heap size in the options that a JVM echoes.
+const pickedUp = `_OPTIONS:(?:.* -Xmx(?:(?P<heapKiB>\d+)[kK]|(?P<heapMiB>\d+)[mM]|(?P<heapGiB>\d+)[gG])\b|.* -XX:MaxRAMPercentage=(?P<heapPercent>\d+(?:\.\d+)?)|.* -XX:MaxRAMFraction=(?P<heapFraction>\d+))?`
+
 func has(needles ...string) []string { return needles }
 
 // Signatures are the log messages that are kept. Specific ones precede general ones.
@@ -61,12 +67,14 @@ var Signatures = []Signature{
 	{JVMCannotReserveMemory, JVM, "There is insufficient memory for the Java Runtime Environment to continue",
 		has("insufficient memory for the Java Runtime", "Could not reserve enough space for"), ``},
 	{JVMStarted, JVM, "Started application", has("JVM running for", "process running for"), `Started \S+ in [\d.]+ seconds \((?:JVM|process) running for (?P<seconds>\d+(?:\.\d+)?)`},
-	{JVMOptionsPickedUp, JVM, "Picked up JAVA_TOOL_OPTIONS", has("Picked up JAVA_TOOL_OPTIONS", "Picked up _JAVA_OPTIONS", "Picked up JDK_JAVA_OPTIONS"),
-		`_OPTIONS:(?:.* -Xmx(?:(?P<heapKiB>\d+)[kK]|(?P<heapMiB>\d+)[mM]|(?P<heapGiB>\d+)[gG])\b|.* -XX:MaxRAMPercentage=(?P<heapPercent>\d+(?:\.\d+)?)|.* -XX:MaxRAMFraction=(?P<heapFraction>\d+))?`},
+	{JVMOptionsPickedUp, JVM, "Picked up JAVA_TOOL_OPTIONS", has("Picked up JAVA_TOOL_OPTIONS", "Picked up JDK_JAVA_OPTIONS"), pickedUp},
+	{JVMOverridePickedUp, JVM, "Picked up _JAVA_OPTIONS", has("Picked up _JAVA_OPTIONS"), pickedUp},
+	{BuildpackSizedJVM, JVM, "Calculated JVM Memory Configuration", has("Calculated JVM Memory Configuration"), ``},
 
 	{NodeJSHeapFull, NodeJS, "FATAL ERROR: JavaScript heap out of memory", has("JavaScript heap out of memory", "Fatal JavaScript out of memory", "Fatal javascript OOM in", "ERR_WORKER_OUT_OF_MEMORY"), ``},
 	{NodeJSLastGC, NodeJS, "Last few GCs", has("ms: Mark-", "ms: Scavenge"), `-> (?P<usedMiB>\d+(?:\.\d+)?) \((?P<totalMiB>\d+(?:\.\d+)?)\) MB`},
 	{GoOutOfMemory, Go, "fatal error: runtime: out of memory", has("fatal error: runtime: out of memory", "fatal error: out of memory", "runtime: cannot allocate memory"), ``},
+	{GoMemLimitMalformed, Go, "fatal error: malformed GOMEMLIMIT", has("fatal error: malformed GOMEMLIMIT"), ``},
 	{GoMaxProcs, Go, "maxprocs: GOMAXPROCS", has("maxprocs: "), `(?:Updating|Leaving|Honoring) GOMAXPROCS=\W{0,2}(?P<procs>\d+)`},
 	{DotNetHeapFull, DotNet, "System.OutOfMemoryException", has("System.OutOfMemoryException", "GC heap initialization failed"), ``},
 	{DotNetOutOfMemory, "", "Out of memory.", has("Out of memory."), `^Out of memory\.$`},

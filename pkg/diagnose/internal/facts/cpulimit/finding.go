@@ -30,7 +30,7 @@ func Finding(c *facts.Pod, m cputime.Measurement) report.Finding {
 	f.Key, f.Because, f.Remedies = cause.key, append(f.Because, d.threads.Evidence...), d.remedies(c)
 	f.Figures = slices.Insert(f.Figures, min(1, len(f.Figures)), report.FigureCause.Row(cause.text))
 	f.CapCause(cause.confidence)
-	if cause.key == tooManyThreads {
+	if pool, _, tooMany := d.fewerThreads(); tooMany && d.threads.canSet(pool) {
 		f.ShortFix = "run fewer threads"
 	}
 	return f

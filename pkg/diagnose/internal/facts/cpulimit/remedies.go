@@ -31,13 +31,18 @@ func (d demand) remedies(c *facts.Pod) []report.Remedy {
 		return []report.Remedy{{Summary: fmt.Sprintf("Check why the limit of %s in the pod's spec is not in effect. A resize may be pending.", check.Cores(specLimit(c, d.Container.Name))),
 			Steps: change.Describe(change.Pod(c.Object.Namespace, c.Object.Name))}}
 	}
-	raise := d.raiseRemedy(c)
+	pool, n, tooMany := d.fewerThreads()
+	settable, alternative := tooMany && d.threads.canSet(pool), ""
+	if tooMany && !settable {
+		alternative = " " + d.poolAdvice(pool, n)
+	}
+	raise := d.raiseRemedy(c, alternative)
 	if d.Container.Name == "" || c.Sandboxed {
 		return []report.Remedy{raise}
 	}
-	remove, removable := d.removeRemedy(c)
-	if pool, n, ok := d.fewerThreads(); ok {
-		return []report.Remedy{d.poolRemedy(c, pool, n), raise, remove}
+	remove, removable := d.removeRemedy(c, alternative)
+	if settable {
+		return []report.Remedy{d.threads.warned(d.poolRemedy(c, pool, n), pool), raise, remove}
 	}
 	out := []report.Remedy{raise, remove}
 	// A limit for the bursts would cap nothing if it is all CPUs, and little if it is many times the usage.
@@ -48,21 +53,23 @@ func (d demand) remedies(c *facts.Pod) []report.Remedy {
 }
 
 // raiseRemedy is one step to a limit that the runnable threads cannot reach.
-func (d demand) raiseRemedy(c *facts.Pod) report.Remedy {
+func (d demand) raiseRemedy(c *facts.Pod, alternative string) report.Remedy {
 	step, enough := d.step()
 	n, how := d.atOnce()
 	to := check.Cores(float64(step))
 	summary := fmt.Sprintf("Raise limits.cpu to %s, enough for %s at once.", to, check.Plural(step, "thread"))
 	effect := check.Sentence(how) + "."
-	var env []corev1.EnvVar
+	var resized threadPool
 	switch {
 	case n == 0:
 		summary, effect = fmt.Sprintf("Raise limits.cpu to %s as a generous step, then run this again to see the usage.", to), "The quota caps usage, and neither the throttled time nor the runnable threads were read, so demand is unknown."
 	case !enough:
 		summary = fmt.Sprintf("Raise limits.cpu to %s as a generous step, then run this again.", to)
-		if pool, ok := d.threads.poolAbove(step, n, d.cpus); ok && pool.condition == "" {
-			env = pool.env(step)
+		if pool, ok := d.threads.poolAbove(step, n, d.cpus); ok && d.threads.canSet(pool) {
+			resized = pool
 			summary = fmt.Sprintf("Raise limits.cpu to %s and set %s to match, then run this again.", to, check.Join(pool.variables))
+		} else if ok && pool.condition == "" && alternative == "" {
+			summary += fmt.Sprintf(" Also consider lowering %s to %d.", check.Join(pool.variables), step)
 		}
 	case d.Steady():
 		summary += " Then run this again to see the usage."
@@ -73,17 +80,17 @@ func (d demand) raiseRemedy(c *facts.Pod) report.Remedy {
 	if n > 0 && !d.Sampled() && d.Periods > 0 && d.Window != cputime.HistoryPeak {
 		effect += " This is based on averages over the cgroup's lifetime, which mix busy and idle times."
 	}
-	return setLimit(c, d.Container.Name, summary, effect, float64(step), env...)
+	return d.threads.warned(setLimit(c, d.Container.Name, summary+alternative, effect, float64(step), resized.env(step)...), resized)
 }
 
 // removeRemedy has a command, and is true, only where the limit is known to stay removed.
-func (d demand) removeRemedy(c *facts.Pod) (report.Remedy, bool) {
+func (d demand) removeRemedy(c *facts.Pod, alternative string) (report.Remedy, bool) {
 	const effect = "Without a quota there is no throttling. Runtimes that size their threads by the limit then count the node's CPUs."
 	summary := "Remove limits.cpu. Busy CPUs are still shared by requests.cpu."
 	if !d.Steady() && d.HasUsage {
 		summary = "Remove limits.cpu: the bursts are short, and busy CPUs are still shared by requests.cpu."
 	}
-	if r, ok := c.RemoveLimit(d.Container.Name, summary, corev1.ResourceCPU); ok {
+	if r, ok := c.RemoveLimit(d.Container.Name, summary+alternative, corev1.ResourceCPU); ok {
 		r.Effect = effect
 		return r, true
 	}
@@ -102,6 +109,18 @@ func (p threadPool) env(n int) []corev1.EnvVar {
 	return out
 }
 
+// poolAdvice names the variables that would size a pool to the limit.
+func (d demand) poolAdvice(pool threadPool, n int) string {
+	switch variables := check.Join(pool.variables); {
+	case d.Limit() < 1:
+		return fmt.Sprintf("Or set %s to 1 and limits.cpu to 1.", variables)
+	case pool.condition != "":
+		return fmt.Sprintf("%s, setting %s to %d is enough.", pool.condition, variables, n)
+	default:
+		return fmt.Sprintf("Or keep the limit, and set %s to %d.", variables, n)
+	}
+}
+
 // poolRemedy sizes a pool to the limit, and raises a limit that is too low for one thread.
 func (d demand) poolRemedy(c *facts.Pod, pool threadPool, n int) report.Remedy {
 	if d.Limit() < 1 {
@@ -109,9 +128,6 @@ func (d demand) poolRemedy(c *facts.Pod, pool threadPool, n int) report.Remedy {
 			fmt.Sprintf("One thread can deliver the average usage of %s, and a burst ends sooner than it does under the present quota.", check.Cores(d.used())), 1, pool.env(1)...)
 	}
 	summary := fmt.Sprintf("Set %s to %d, so that its threads fit the limit.", check.Join(pool.variables), n)
-	if pool.condition != "" {
-		summary = fmt.Sprintf("Run at most %s at once. %s, set %s; otherwise lower its own thread count.", check.Plural(n, "thread"), pool.condition, check.Join(pool.variables))
-	}
 	r := c.Configure(summary, change.Resources{Container: d.Container.Name, Env: pool.env(n)})
 	r.Effect = fmt.Sprintf("%d × %s cannot exceed the quota of %s, and can deliver the average usage of %s. A burst takes about as long, but no longer stops every thread.",
 		n, check.Usec(float64(d.Max.Period)), check.Usec(float64(d.Max.Quota)), check.Cores(d.used()))

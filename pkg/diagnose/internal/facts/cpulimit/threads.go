@@ -2,6 +2,7 @@ package cpulimit
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"io/fs"
 	"slices"
@@ -17,7 +18,8 @@ import (
 
 // Threads is what is known of a container's threads and of the runtime that starts them.
 type Threads struct {
-	count   int // 0 where not known
+	profile *profile.Profile // nil where the threads are not the container's
+	count   int              // 0 where not known
 	runtime program.Name
 	// observed: the runtime is more than a guess from the image name. notGo: its signal handlers rule Go out.
 	observed, notGo bool
@@ -35,9 +37,6 @@ const (
 	javaCount     = "-XX:ActiveProcessorCount"
 )
 
-// computeVariables size pools of threads that compute. Lowering one of those that size pools for I/O would only queue requests.
-var computeVariables = []string{goThreads, openMPThreads, "OPENBLAS_NUM_THREADS", "MKL_NUM_THREADS", "DOTNET_PROCESSOR_COUNT", "TOKIO_WORKER_THREADS", "RAYON_NUM_THREADS"}
-
 // tasksIn counts the processes and threads of a cgroup, 0 if unknown.
 func tasksIn(g cgroup.Group) int {
 	if n, err := g.PIDsCurrent(); err == nil && n < 1<<22 {
@@ -49,7 +48,7 @@ func tasksIn(g cgroup.Group) int {
 // ThreadsOf counts a container's threads, and finds what starts them.
 func ThreadsOf(c *facts.Pod, k facts.Container) Threads {
 	p := profile.Of(c, k)
-	r := Threads{runtime: p.Runtime.Name, observed: p.Basis > profile.ByImage, Evidence: slices.Clone(p.Because)}
+	r := Threads{profile: p, runtime: p.Runtime.Name, observed: p.Basis > profile.ByImage, Evidence: slices.Clone(p.Because)}
 	for _, process := range p.Processes {
 		r.count, r.largest = min(r.count+process.Threads, 1<<22), max(r.largest, process.Threads)
 	}
@@ -68,7 +67,7 @@ func ThreadsOf(c *facts.Pod, k facts.Container) Threads {
 		}
 	}
 	for _, e := range k.Env {
-		if e.ValueFrom == nil || !slices.Contains(computeVariables, e.Name) {
+		if s, _ := program.Named(e.Name); e.ValueFrom == nil || !s.Computes {
 			continue
 		}
 		source := "from another object"
@@ -107,11 +106,27 @@ type threadPool struct {
 	condition string
 }
 
+// canSet reports whether a command may size the pool. Otherwise its variables are only advice.
+func (r Threads) canSet(pool threadPool) bool {
+	return pool.condition == "" && !slices.ContainsFunc(pool.variables, func(name string) bool {
+		s, _ := program.Named(name)
+		return !r.profile.CanSet(s)
+	})
+}
+
+// warned adds the risk of setting the pool's variables.
+func (r Threads) warned(fix report.Remedy, pool threadPool) report.Remedy {
+	for _, name := range pool.variables {
+		fix.Cautions = fix.Cautions.And(r.profile.Overwrites(name))
+	}
+	return fix
+}
+
 // poolAbove finds a pool of more than n threads, given that atOnce of them ran together on a node with so many CPUs.
 func (r Threads) poolAbove(n, atOnce, cpus int) (threadPool, bool) {
 	var p threadPool
 	for _, s := range r.settings {
-		if slices.Contains(computeVariables, s.Name) && int(s.Number) > n {
+		if s.Computes && int(s.Number) > n {
 			p.variables, p.origin = append(p.variables, s.Name), s.String()
 		}
 	}
@@ -133,20 +148,13 @@ func (r Threads) poolAbove(n, atOnce, cpus int) (threadPool, bool) {
 
 // Advice says how to set the number of threads, by what the process is.
 func (r Threads) Advice(n int) string {
-	text, known := map[program.Name]string{
-		program.JVM:    fmt.Sprintf("the application's thread pools, and %s=%d (the default is the limit, rounded up)", javaCount, n),
-		program.NodeJS: "UV_THREADPOOL_SIZE (4 by default, beside the main thread and V8's own workers), and the number of worker processes",
-		program.Go:     fmt.Sprintf("GOMAXPROCS=%d (since Go 1.25 the default follows the limit, with a minimum of 2)", n),
-		program.Python: fmt.Sprintf("the number of workers, and OMP_NUM_THREADS=%d (its libraries count the CPUs of the cpuset, not the limit)", n),
-		program.OpenMP: fmt.Sprintf("OMP_NUM_THREADS=%d", n),
-		program.Ruby:   "WEB_CONCURRENCY and RAILS_MAX_THREADS",
-		program.PHP:    "pm.max_children",
-		program.DotNet: fmt.Sprintf("DOTNET_PROCESSOR_COUNT=%d", n),
-		program.Nginx:  fmt.Sprintf("worker_processes %d (auto counts the node's CPUs)", n),
-	}[r.runtime]
-	if !known && r.notGo {
+	text := ""
+	if r.profile != nil {
+		text = strings.ReplaceAll(cmp.Or(r.profile.App.Threads, r.profile.Runtime.Threads), "{n}", fmt.Sprint(n))
+	}
+	if text == "" && (r.notGo || r.observed && r.runtime != "") {
 		text = "the program's number of threads or workers"
-	} else if !known {
+	} else if text == "" {
 		text = fmt.Sprintf("GOMAXPROCS=%d for a Go program (since Go 1.25 the default follows the limit, with a minimum of 2), %s for Java, or the number of workers", n, javaCount)
 	}
 	var set []string

@@ -6,10 +6,12 @@ import (
 	"math"
 	"path"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	table "github.com/noderes/kubectl-noderes/pkg/internal/program"
 )
 
 // Name is that of a runtime that sizes its heap by rules of its own.
@@ -128,12 +130,16 @@ func SettingsOf(k facts.Container) map[Name][]Setting {
 		env(name)
 	}
 	env("NODE_OPTIONS")
+	ignored := table.Parse(slices.Concat(k.Command, k.Args)...).Ignored
 	for _, list := range []struct {
 		name  string
 		words []string
 	}{{"command", k.Command}, {"args", k.Args}} {
 		for _, argument := range list.words {
-			fromWords(strings.Fields(argument), k.Field("spec")+"."+list.name)
+			words := slices.DeleteFunc(strings.Fields(argument), func(word string) bool {
+				return slices.ContainsFunc(ignored, func(f table.Flag) bool { return f.String() == word })
+			})
+			fromWords(words, k.Field("spec")+"."+list.name)
 		}
 	}
 	for _, name := range heapVariables {

@@ -19,7 +19,7 @@ import (
 type Advice struct {
 	Cause, Arithmetic string
 	Because           []report.Evidence
-	Remedy            report.Remedy
+	Remedies          []report.Remedy
 	// Assumed is set if the size in Cause is a default or an estimate.
 	Assumed bool
 }
@@ -38,6 +38,8 @@ func Exhausted(p *profile.Profile, log profile.Log, reason program.Reason) (Advi
 		return jvmPool(p, program.DirectMemory, "direct buffers", limit, uint64(m.Numbers["limitBytes"]))
 	case reason == program.JVMMetaspaceFull:
 		return jvmPool(p, program.Metaspace, "Metaspace", limit, 0)
+	case reason == program.PHPMemoryLimit:
+		return scriptMemory(p, limit, uint64(m.Numbers["limitBytes"]))
 	}
 	return Advice{}, false
 }
@@ -61,17 +63,23 @@ type ceiling struct {
 	overridden bool
 	// unread: the pod spec has variables that may set it, and usage does not show its size.
 	unread bool
+	// observed: its value, its source and what overrides it are known.
+	observed bool
 }
 
 func ceilingOf(p *profile.Profile, log profile.Log, limit uint64) ceiling {
 	heap, known := p.ConfiguredHeap(limit)
-	h := ceiling{Heap: heap}
+	h := ceiling{Heap: heap, observed: p.Observed(heap.Flag)}
 	peak, measured := peakOf(p)
+	gc, _ := log.Find(program.NodeJSLastGC)
+	lastGC := uint64(min(gc.Numbers["usedMiB"], largest/Mi)) * Mi
 	if known && heap.Flag != nil {
-		h.text, h.because = fmt.Sprintf("%s (%s)", Text(heap.Bytes), Source(*heap.Flag)), []report.Evidence{heap.Flag.Evidence}
+		// A heap that ended at about that size shows that nothing overrides the flag.
+		h.observed = h.observed || lastGC >= heap.Bytes/4*3 && lastGC <= heap.Bytes/4*5
+		h.text, h.because = fmt.Sprintf("%s (%s)", Text(heap.Bytes), strings.TrimSuffix(Source(*heap.Flag), ",")), []report.Evidence{heap.Flag.Evidence}
 		// A heap of that size was never filled, so the unread command line sets a smaller one.
 		overridable := heap.Flag.Source == profile.Env && heap.Flag.Form != program.Variable && heap.Flag.Variable != javaOverride
-		if overridable && !p.CommandLineRead && measured && peak.Bytes < heap.Bytes/2 {
+		if overridable && !h.observed && !p.CommandLineRead && measured && peak.Bytes < heap.Bytes/2 {
 			h.text = fmt.Sprintf("under %s, the peak usage, so a flag in the image most likely overrides %s", Text(peak.Bytes), Source(*heap.Flag))
 			h.Bytes, h.because, h.overridden = peak.Bytes, append(h.because, peak.Because...), true
 		}
@@ -80,16 +88,14 @@ func ceilingOf(p *profile.Profile, log profile.Log, limit uint64) ceiling {
 	if known {
 		h.text, h.assumed = Text(heap.Bytes)+" by default", !measured
 		h.unread = p.UnreadOptions() && peak.Bytes < heap.Bytes/4*3
-		if measured {
-			h.because = peak.Because
-		}
+		h.because, h.observed = peak.Because, h.observed && measured
 		if used := peak.Bytes / 4 * 3; used > heap.Bytes+32*Mi {
-			h.Bytes, h.text = used, "about "+Text(used)+", judging by peak usage"
+			h.Bytes, h.text, h.observed = used, "about "+Text(used)+", judging by peak usage", false
 		}
 		return h
 	}
-	if gc, ok := log.Find(program.NodeJSLastGC); ok && gc.Numbers["usedMiB"] >= 1 {
-		h.Bytes, h.because = uint64(min(gc.Numbers["usedMiB"], largest/Mi))*Mi, []report.Evidence{log.Evidence(gc, "the heap after its last collection")}
+	if lastGC > 0 {
+		h.Bytes, h.because = lastGC, []report.Evidence{log.Evidence(gc, "the heap after its last collection")}
 		h.text = "about " + Text(h.Bytes)
 	} else if measured {
 		h.Bytes, h.because, h.text = peak.Bytes, peak.Because, "under "+Text(peak.Bytes)
@@ -97,9 +103,10 @@ func ceilingOf(p *profile.Profile, log profile.Log, limit uint64) ceiling {
 		h.Bytes, h.text, h.assumed = limit/2, "about "+Text(limit/2)+" by default", true
 	}
 	// V8 takes about half of a limit up to 4Gi, and at least 256Mi.
-	if h.hidden = !h.assumed && !p.CommandLineRead && h.Bytes < min(max(limit/3, 128*Mi), Gi); h.hidden {
+	if h.hidden = !h.assumed && h.Bytes < min(max(limit/3, 128*Mi), Gi); h.hidden {
 		h.text += ", most likely by a flag in the image"
 	}
+	h.observed = h.observed && !h.hidden && !h.assumed
 	return h
 }
 
@@ -110,7 +117,7 @@ func heapFull(p *profile.Profile, log profile.Log, limit uint64) (Advice, bool) 
 		return Advice{}, false
 	}
 	if now.unread {
-		return Advice{Cause: "The heap's ceiling is unknown: variables from a ConfigMap or Secret may set it", Because: now.because, Remedy: FindHeap(p), Assumed: true}, true
+		return Advice{Cause: "The heap's ceiling is unknown: variables from a ConfigMap or Secret may set it", Because: now.because, Remedies: []report.Remedy{FindHeap(p)}, Assumed: true}, true
 	}
 	a := Advice{Cause: "The heap is capped at " + now.text, Because: now.because, Assumed: now.Flag == nil || now.overridden}
 	heap, raised := HeapFor(runtime, limit), uint64(0)
@@ -118,6 +125,9 @@ func heapFull(p *profile.Profile, log profile.Log, limit uint64) (Advice, bool) 
 	if limit > 0 {
 		a.Cause += fmt.Sprintf("; limits.memory is %s", Quantity(limit))
 		a.Arithmetic = fmt.Sprintf("limit %s − %s for %s = heap %s", Text(limit), Text(limit-heap), p.Runtime.OffHeap, Text(heap))
+	}
+	if text, because, ok := Misplaced(p); ok {
+		a.Cause, a.Because = a.Cause+". "+text, append(slices.Clip(a.Because), because)
 	}
 	if heap < now.Bytes/2*3 {
 		heap = RoundUp(max(2*now.Bytes, 128*Mi))
@@ -128,34 +138,57 @@ func heapFull(p *profile.Profile, log profile.Log, limit uint64) (Advice, bool) 
 			a.Arithmetic = fmt.Sprintf("heap %s + %s for %s = limit %s", Text(heap), Text(raised-heap), p.Runtime.OffHeap, Text(raised))
 		}
 	}
-	switch setting, _ := p.Runtime.Setting(program.HeapMax); {
-	case runtime == program.DotNet && now.Flag == nil:
-		raised = StepOn(p.Pod, limit)
-		a.Arithmetic = ""
-		a.Remedy = p.Pod.Configure(fmt.Sprintf("Raise limits.memory to %s. The heap grows with it.", Quantity(raised)), change.Resources{Container: p.Container.Name, Own: Resources(p.Container.Resources, raised)})
-	case now.overridden && runtime != program.JVM:
-		a.Remedy = Edit{profile: p, where: "the image's entrypoint"}.And(setting, Value(setting, heap)).Remedy(goal, raised)
+	if runtime == program.DotNet && now.Flag == nil || now.Flag != nil && now.Flag.Computed && raised > 0 {
+		raised, a.Arithmetic = StepOn(p.Pod, limit), ""
+		a.Remedies = []report.Remedy{p.Pod.Configure(fmt.Sprintf("Raise limits.memory to %s. The heap grows with it.", Quantity(raised)), change.Resources{Container: p.Container.Name, Own: Resources(p.Container.Resources, raised)})}
+	} else {
+		a.Remedies = largerHeap(p, now, heap, goal, limit, raised)
+	}
+	a.Remedies[0] = Warn(a.Remedies[0], "If the larger heap fills too, look for a leak in a heap dump.")
+	return a, true
+}
+
+// largerHeap sets the heap in the place that determines it now, or may.
+func largerHeap(p *profile.Profile, now ceiling, heap uint64, goal string, limit, raised uint64) []report.Remedy {
+	setting, _ := p.Runtime.Setting(program.HeapMax)
+	_, misplaced := p.IgnoredHeap()
+	edit := setHeap(p, now.Heap, heap, now.observed)
+	switch jvm := p.Runtime.Name == program.JVM; {
+	case misplaced:
+	case now.overridden && !jvm:
+		edit = Edit{profile: p, options: []Option{Sized(setting, heap)}, where: "the image's entrypoint"}
 	case now.hidden:
-		a.Remedy = Set(p, setting, Value(setting, heap)).Remedy(goal, raised)
-	case now.assumed && runtime == program.JVM:
+		edit = Edit{profile: p, options: []Option{Sized(setting, heap)}, where: "the node command line, which overrides NODE_OPTIONS"}
+	case now.assumed && jvm && p.App.Name == "":
 		// Unlike an override, a percentage cannot shrink a larger heap that the image sets.
 		percent, _ := p.Runtime.Setting(program.HeapPercent)
-		edit := SetOptions(p, "JAVA_TOOL_OPTIONS", heapRoles(), Option{percent, fmt.Sprintf("%d.0", (heap*100+Mi)/max(raised, limit))})
-		a.Remedy = Warn(edit.Remedy(goal, raised), "If the image sets -Xmx, that takes precedence: raise it instead.")
-	case now.assumed:
-		a.Remedy = Warn(SetHeap(p, now.Heap, heap).Remedy(goal, raised), "If the image passes %s to node, that takes precedence: raise it instead.", setting.Name)
-	default:
-		a.Remedy = SetHeap(p, now.Heap, heap).Remedy(goal, raised)
+		edit = setOptions(p, "JAVA_TOOL_OPTIONS", nil, Option{percent, fmt.Sprintf("%d.0", (heap*100+Mi)/max(raised, limit))})
 	}
-	a.Remedy = Warn(a.Remedy, "If the larger heap fills too, look for a leak in a heap dump.")
-	return a, true
+	instead := uint64(0)
+	if now.FollowsLimit() || now.Flag == nil && p.Runtime.HeapPercent > 0 {
+		instead = max(2*min(limit, largest), Gi) // the default heap is about the same under all smaller limits
+	}
+	remedies := edit.OrRaise(edit.Remedy(goal, raised), instead)
+	if !now.observed && now.Flag == nil && !now.hidden && !misplaced {
+		remedies[0].Warn(report.CautionPrecondition, fmt.Sprintf("If the image passes %s, raise that instead.", setting.Name))
+	}
+	return remedies
+}
+
+// Misplaced describes a heap flag that has no effect, unless another one sets the heap.
+func Misplaced(p *profile.Profile) (string, report.Evidence, bool) {
+	f, ok := p.IgnoredHeap()
+	if _, set := p.Flag(f.Role); !ok || set {
+		return "", report.Evidence{}, false
+	}
+	return fmt.Sprintf("%s has no effect, because it follows %s", f, p.Runtime.Launcher.Main), f.Evidence, true
 }
 
 // FindHeap shows the variables that size a runtime's heap, as the container has them.
 func FindHeap(p *profile.Profile) report.Remedy {
 	pod := p.Pod.Object
 	command := []string{"exec", pod.Name, "-c", p.Container.Name, "--", "printenv"}
-	for _, o := range p.Runtime.Options {
+	for _, o := range slices.Concat(p.Runtime.Options, p.App.Options) {
 		command = append(command, o.Name)
 	}
 	for _, s := range p.Runtime.Settings {
@@ -190,7 +223,28 @@ func jvmPool(p *profile.Profile, role program.Role, what string, limit, logged u
 		goal = fmt.Sprintf("Raise the cap to %s, and limits.memory to %s to hold it.", Text(size), Quantity(raised))
 		a.Arithmetic = fmt.Sprintf("limit %s + (%s − %s) ≈ %s", Text(limit), Text(size), Text(now), Text(raised))
 	}
-	a.Remedy = SetJVM(p, flag, []program.Role{role}, Option{setting, Value(setting, size)}).Remedy(goal, raised)
+	a.Remedies = []report.Remedy{setJVM(p, flag, nil, Sized(setting, size)).OnlyIf(p.Observed(flag)).Remedy(goal, raised)}
+	return a, true
+}
+
+// scriptMemory doubles what PHP lets one script allocate, and raises the limit if that would not hold it.
+func scriptMemory(p *profile.Profile, limit, logged uint64) (Advice, bool) {
+	setting, ok := p.Runtime.Setting(program.ScriptMemory)
+	if !ok || logged == 0 {
+		return Advice{}, false
+	}
+	now := min(logged, largest)
+	size, raised := RoundUp(2*now), uint64(0)
+	a := Advice{Cause: fmt.Sprintf("%s is %s", setting.Name, Text(now))}
+	goal := fmt.Sprintf("Raise %s.", setting.Name)
+	if limit > 0 {
+		a.Cause += fmt.Sprintf("; limits.memory is %s", Quantity(limit))
+	}
+	if limit > 0 && WithHeadroom(size) > limit {
+		raised = WithHeadroom(size)
+		goal = fmt.Sprintf("Raise %s, and limits.memory to %s to hold it.", setting.Name, Quantity(raised))
+	}
+	a.Remedies = []report.Remedy{Warn(Set(p, Sized(setting, size)).Remedy(goal, raised), "Each PHP process may use that much.")}
 	return a, true
 }
 
@@ -254,6 +308,6 @@ func sharedMemory(p *profile.Profile, limit, failed uint64) (Advice, bool) {
 	} else if limit > 0 {
 		goal += ", which fits in the memory limit"
 	}
-	a.Remedy = c.Configure(goal+".", want)
+	a.Remedies = []report.Remedy{c.Configure(goal+".", want)}
 	return a, true
 }

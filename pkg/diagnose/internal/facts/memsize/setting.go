@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/profile"
 	"github.com/noderes/kubectl-noderes/pkg/internal/program"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -17,32 +18,26 @@ import (
 // Edit is a change of a program's settings, in the place that takes precedence.
 type Edit struct {
 	profile *profile.Profile
-	// env is what a command can set. settings are what the user must set, in where.
-	env      []corev1.EnvVar
-	settings []report.Setting
-	where    string
+	options []Option
+	// env is the command that sets them. Without one they are advice.
+	env []corev1.EnvVar
+	// where is their place, "" for the program's arguments or configuration file.
+	where string
+	// withheld: a variable could set them, but the chain was not observed or the program is not tested.
+	withheld bool
 	// note says why that place was chosen.
-	note string
+	note     string
+	cautions report.Cautions
 }
 
-// Value writes a size as a setting takes it.
-func Value(s program.Setting, bytes uint64) string {
-	switch {
-	case s.Hex:
-		return fmt.Sprintf("%X", bytes)
-	case s.Name == "GOMEMLIMIT":
-		return fmt.Sprintf("%dMiB", bytes/Mi)
-	case s.Unit == Gi:
-		return fmt.Sprintf("%.2f", float64(bytes)/Gi)
-	case s.Unit == Mi:
-		return fmt.Sprint(bytes / Mi)
-	case s.Unit > 1:
-		return fmt.Sprintf("%dMB", bytes/Mi)
-	case s.Decimal:
-		return fmt.Sprintf("%dmb", bytes/Mi)
-	}
-	return fmt.Sprintf("%dm", bytes/Mi)
+// Option is a setting with a new value.
+type Option struct {
+	program.Setting
+	Value string
 }
+
+// Sized is a setting with a size.
+func Sized(s program.Setting, bytes uint64) Option { return Option{s, s.Value(bytes)} }
 
 // Source says where a flag was found, to follow its name.
 func Source(f profile.Flag) string {
@@ -53,137 +48,100 @@ func Source(f profile.Flag) string {
 		return f.String() + " in " + f.Variable
 	case f.Source == profile.Args:
 		return f.String() + " in the container's args"
+	case f.Computed:
+		return f.String() + ", computed at startup,"
 	}
 	return f.String() + " in the image's entrypoint"
 }
 
-// Set changes a setting where it is in effect now. If it was not seen, and is no variable, the user must find the place.
-func Set(p *profile.Profile, s program.Setting, value string) Edit {
-	f, seen := p.Flag(s.Role)
-	if s.Form == program.Variable && (!seen || f.Source == profile.Env) {
-		return Edit{profile: p, env: []corev1.EnvVar{{Name: s.Name, Value: value}}}
-	}
-	if seen && f.Source == profile.Env && f.Form != program.Variable {
-		return SetOptions(p, f.Variable, []program.Role{s.Role}, Option{s, value})
-	}
-	e := Edit{profile: p, where: "the program's arguments or " + cmp.Or(p.Runtime.ConfigFile, "configuration")}
-	switch {
+// Set changes a setting where it is in effect now, together with further ones in the same place. If it was not seen, and is no
+// variable, the user must find the place.
+func Set(p *profile.Profile, options ...Option) Edit {
+	s := options[0]
+	e := Edit{profile: p, options: options}
+	switch f, seen := p.Flag(s.Role); {
 	case seen && f.Source == profile.Args:
 		e.where = "the container's args"
+	case s.Form == program.Variable && (!seen || f.Source == profile.Env || s.Script):
+		e.where, e.cautions, e.withheld = "the container's env", p.Overwrites(s.Name), len(options) > 1 || !p.CanSet(s.Setting)
+		if !e.withheld {
+			e.env = []corev1.EnvVar{{Name: s.Name, Value: s.Value}}
+		}
+	case seen && f.Source == profile.Env && f.Form != program.Variable:
+		return setOptions(p, f.Variable, []program.Role{s.Role}, options...)
 	case seen:
 		e.where = "the image's entrypoint"
-	case p.Runtime.Name == program.Nginx:
-		e.where = p.Runtime.ConfigFile
-	case p.Runtime.Name == program.NodeJS:
-		e.where = "the node command line, which overrides NODE_OPTIONS"
 	}
-	return e.And(s, value)
-}
-
-// And adds a setting that the user must set in the same place.
-func (e Edit) And(s program.Setting, value string) Edit {
-	argument := s.Format(value)
-	switch e.profile.Runtime.Name {
-	case program.Redis, program.Nginx:
-		argument = s.Name + " " + value
-	case program.PostgreSQL:
-		argument = "-c " + argument
-	}
-	e.settings = append(slices.Clip(e.settings), report.Setting{Name: s.Name, Value: value, Argument: argument})
 	return e
 }
 
-// Option is a setting with a new value.
-type Option struct {
-	program.Setting
-	Value string
-}
-
-// SetOptions replaces the flags of some roles in a variable such as NODE_OPTIONS. A snapshot keeps only the sizing flags of a
+// setOptions replaces the flags of some roles in a variable such as NODE_OPTIONS. A snapshot keeps only the sizing flags of a
 // variable, so one that has others is left to the user: a command would drop them.
-func SetOptions(p *profile.Profile, variable string, replaced []program.Role, options ...Option) Edit {
+func setOptions(p *profile.Profile, variable string, replaced []program.Role, options ...Option) Edit {
+	e := Edit{profile: p, options: options, where: variable, cautions: p.Overwrites(variable)}
+	holder, _ := program.OptionsNamed(variable)
+	e.withheld = !holder.Tested || p.SetElsewhere(variable) || slices.ContainsFunc(options, func(o Option) bool { return !o.Tested })
 	words, complete := wordsOf(p, variable)
-	if !complete {
-		e := Edit{profile: p, where: variable}
-		for _, o := range options {
-			e = e.And(o.Setting, o.Value)
-		}
+	if !complete || p.SetElsewhere(variable) {
+		e.where += ", keeping its other options"
+	}
+	if e.withheld || !complete {
 		return e
 	}
 	words = slices.DeleteFunc(words, func(word string) bool {
-		return slices.ContainsFunc(program.ParseOptions(variable, word), func(f program.Flag) bool { return slices.Contains(replaced, f.Role) })
+		return slices.ContainsFunc(program.ParseOptions(variable, word), func(f program.Flag) bool {
+			return slices.Contains(replaced, f.Role) || slices.ContainsFunc(options, func(o Option) bool { return o.Role == f.Role })
+		})
 	})
 	for _, o := range options {
 		words = append(words, o.Format(o.Value))
 	}
-	return Edit{profile: p, env: []corev1.EnvVar{{Name: variable, Value: strings.Join(words, " ")}}}
+	e.env = []corev1.EnvVar{{Name: variable, Value: strings.Join(words, " ")}}
+	return e
 }
 
 // wordsOf returns the options in a variable, and whether that is all of them.
 func wordsOf(p *profile.Profile, variable string) (words []string, complete bool) {
-	for _, e := range slices.Backward(p.Container.Env) {
-		if e.Name != variable {
-			continue
-		}
+	for _, e := range p.Definitions(variable) {
 		words = strings.Fields(e.Value)
 		// Anything but a sizing flag is the mark of a redaction, or may be a secret that must not be printed.
-		return words, len(words) > 0 && !slices.ContainsFunc(words, func(word string) bool {
+		if len(words) == 0 || slices.ContainsFunc(words, func(word string) bool {
 			return len(program.ParseOptions(variable, word)) == 0 && !strings.HasPrefix(word, "-XX:+") && !strings.HasPrefix(word, "-XX:-")
-		})
-	}
-	return nil, true
-}
-
-// javaOverride is the variable whose options beat the JVM's command line.
-const javaOverride = "_JAVA_OPTIONS"
-
-// SetJVM sets JVM options in the variable that has the flag now, if that is known to be in effect, and else in _JAVA_OPTIONS.
-func SetJVM(p *profile.Profile, now *profile.Flag, replaced []program.Role, options ...Option) Edit {
-	if now != nil && now.Source == profile.Env && now.Form == program.Variable {
-		return Set(p, now.Setting, options[len(options)-1].Value)
-	}
-	if now != nil && now.Source == profile.Env {
-		// The command line beats the variables that the JVM reads by itself, but not those that a start script puts there.
-		wins := p.CommandLineRead || slices.ContainsFunc(p.Runtime.Options, func(o program.Options) bool { return o.Name == now.Variable && (o.Script || o.Overrides) })
-		if _, complete := wordsOf(p, now.Variable); wins && (complete || now.Variable == javaOverride) {
-			return SetOptions(p, now.Variable, replaced, options...)
+		}) {
+			return nil, false
 		}
 	}
-	e := SetOptions(p, javaOverride, replaced, options...)
-	e.note = javaOverride + " overrides all other JVM options."
+	return words, true
+}
+
+// OnlyIf turns the edit into advice unless the setting's chain was observed.
+func (e Edit) OnlyIf(observed bool) Edit {
+	if !observed {
+		e.env, e.withheld = nil, true
+	}
 	return e
 }
 
-// SetHeap sets a runtime's heap ceiling.
-func SetHeap(p *profile.Profile, now profile.Heap, heap uint64) Edit {
-	s, _ := p.Runtime.Setting(program.HeapMax)
-	value := Value(s, heap)
-	switch p.Runtime.Name {
-	case program.JVM:
-		options := []Option{{s, value}}
-		// An -Xms above -Xmx stops the JVM from starting, and an unread command line may have one.
-		initial, set := p.Flag(program.HeapInitial)
-		if set && initial.Bytes > heap || !p.CommandLineRead && (now.Bytes == 0 || heap <= now.Bytes) {
-			xms, _ := p.Runtime.Setting(program.HeapInitial)
-			return SetJVM(p, now.Flag, append(heapRoles(), program.HeapInitial), append([]Option{{xms, value}}, options...)...)
-		}
-		return SetJVM(p, now.Flag, heapRoles(), options...)
-	case program.NodeJS:
-		if now.Flag == nil {
-			return SetOptions(p, "NODE_OPTIONS", heapRoles(), Option{s, value})
-		}
-		if now.Flag.Role == program.HeapPercent { // it overrides the size, wherever that is set
-			if now.Flag.Source == profile.Env {
-				return SetOptions(p, now.Flag.Variable, heapRoles(), Option{s, value})
-			}
-			return Edit{profile: p, where: "place of " + now.Flag.Name + " on the node command line"}.And(s, value)
-		}
+// advice says what to set where, each in the syntax of its place.
+func (e Edit) advice() string {
+	r := e.profile.Owner()
+	var arguments, lines []string
+	for _, o := range e.options {
+		arguments, lines = append(arguments, r.AsArgument(o.Setting, o.Value)), append(lines, "'"+r.AsLine(o.Setting, o.Value)+"'")
 	}
-	return Set(p, s, value)
-}
-
-func heapRoles() []program.Role {
-	return []program.Role{program.HeapMax, program.HeapPercent, program.HeapFraction, program.SmallHeapPercent, program.HeapInitialPercent}
+	passed, written := strings.Join(arguments, " "), check.Join(lines)
+	if e.options[0].Form == program.Variable {
+		passed = check.Join(arguments)
+	}
+	switch {
+	case e.where != "":
+		return fmt.Sprintf("%s in %s", passed, e.where)
+	case r.File.Only:
+		return fmt.Sprintf("%s in %s", written, r.File.Name)
+	case r.File.Name != "":
+		return fmt.Sprintf("%s in the program's arguments, or %s in %s", passed, written, r.File.Name)
+	}
+	return passed + " in the program's arguments"
 }
 
 // Remedy makes the edit, and sets the container's memory limit too unless limit is 0. goal is a sentence that says what for.
@@ -193,23 +151,35 @@ func (e Edit) Remedy(goal string, limit uint64) report.Remedy {
 	if limit > 0 {
 		want.Own = Resources(k.Resources, limit)
 	}
-	if len(e.settings) == 0 {
-		r := c.Configure(strings.TrimSpace(goal+" "+e.note), want)
-		if len(k.EnvFrom) > 0 && program.HoldsOptions(e.env[0].Name) {
-			r.Warn(report.CautionOverwrite, fmt.Sprintf("If envFrom sets %s, add the options there instead: this change would hide that value.", e.env[0].Name))
+	r := report.Remedy{Summary: strings.TrimSpace(goal + " " + e.note)}
+	var settings []report.Setting
+	if len(e.env) == 0 {
+		r.Summary = fmt.Sprintf("%s Set %s.", goal, e.advice())
+		for _, o := range e.options {
+			settings = append(settings, report.Setting{Name: o.Name, Value: o.Value, Argument: e.profile.Owner().AsArgument(o.Setting, o.Value)})
 		}
-		return r
 	}
-	var arguments []string
-	for _, s := range e.settings {
-		arguments = append(arguments, s.Argument)
-	}
-	r := report.Remedy{Summary: fmt.Sprintf("%s Set %s in %s.", goal, strings.Join(arguments, " "), e.where)}
-	if limit > 0 {
+	if len(e.env) > 0 || limit > 0 {
 		r = c.Configure(r.Summary, want)
 	}
-	r.Settings = e.settings
+	r.Settings, r.Cautions = settings, r.Cautions.And(e.cautions)
 	return r
+}
+
+// OrRaise returns the edit's remedy. If its command was withheld, a command that raises the limit instead comes first. limit is
+// the one at which the present setting would work, 0 if there is none.
+func (e Edit) OrRaise(fix report.Remedy, limit uint64) []report.Remedy {
+	c, k := e.profile.Pod, e.profile.Container
+	node := Allocatable(c)
+	if !e.withheld || len(fix.Steps) > 0 || limit <= Bytes(k.Resources.Limits) || node > 0 && limit > node {
+		return []report.Remedy{fix}
+	}
+	raise, ok := Raise(c, k, false, Need{Limit: limit, Why: fmt.Sprintf("or keep the limit, and set %s.", e.advice())})
+	if !ok {
+		return []report.Remedy{fix}
+	}
+	raise.Short = cmp.Or(raise.Short, "raise the memory limit")
+	return []report.Remedy{raise, fix}
 }
 
 // Warn gives a remedy the risk of its numbers.

@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strconv"
 
-	corev1 "k8s.io/api/core/v1"
-
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/internal/program"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -34,6 +32,8 @@ type Flag struct {
 	Variable string
 	// Observed is set if it is on the command line of a running process.
 	Observed bool
+	// Computed is set if the image derives it from the memory limit at each start.
+	Computed bool
 	Evidence report.Evidence
 
 	rank rank
@@ -71,6 +71,9 @@ type Heap struct {
 	Flag *Flag
 }
 
+// FollowsLimit reports whether a larger limit goes to the heap.
+func (h Heap) FollowsLimit() bool { return h.Percent > 0 || h.Flag != nil && h.Flag.Computed }
+
 // Heap is the ceiling under a memory limit, 0 for none. It is false unless a flag determines it, or a documented default that
 // the resident size does not contradict.
 func (p *Profile) Heap(limit uint64) (Heap, bool) {
@@ -93,11 +96,14 @@ func (p *Profile) Resident() (most uint64) {
 	return most
 }
 
-// UnreadOptions reports whether the pod spec takes variables that may hold the runtime's flags from a ConfigMap or Secret.
-func (p *Profile) UnreadOptions() bool {
-	return len(p.Container.EnvFrom) > 0 || slices.ContainsFunc(p.Container.Env, func(e corev1.EnvVar) bool {
-		return e.ValueFrom != nil && program.HoldsOptions(e.Name)
-	})
+// IgnoredHeap returns a heap flag that has no effect where it stands.
+func (p *Profile) IgnoredHeap() (Flag, bool) {
+	for _, f := range slices.Backward(p.Ignored) {
+		if f.Runtime == p.Runtime.Name && (f.Role == program.HeapMax || f.Role == program.HeapPercent) {
+			return f, true
+		}
+	}
+	return Flag{}, false
 }
 
 // ConfiguredHeap is the ceiling by the flags that were seen, or else the runtime's default, whatever the program holds.
@@ -148,11 +154,15 @@ type specCommand struct {
 	field string
 }
 
-// specCommand parses args after the name of their program, which a short option depends on.
+// specCommand parses the container's command and args as one line. A short option depends on the name of its program, which only
+// the image may have. A launcher's name is not assumed, because a script may come between it and the args.
 func (p *Profile) specCommand() []specCommand {
-	k := p.Container
-	command := program.Parse(k.Command...)
-	args := program.Parse(slices.Concat([]string{p.Program}, command.Programs, k.Args)...)
+	k, line := p.Container, p.Container.Command
+	if !program.Launches(p.Program) {
+		line = slices.Concat([]string{p.Program}, line)
+	}
+	command, args := program.Parse(line...), program.Parse(slices.Concat(line, k.Args)...)
+	args.Flags, args.Ignored = args.Flags[min(len(command.Flags), len(args.Flags)):], args.Ignored[min(len(command.Ignored), len(args.Ignored)):]
 	return []specCommand{{command, k.Field("spec") + ".command"}, {args, k.Field("spec") + ".args"}}
 }
 
@@ -167,7 +177,7 @@ func (p *Profile) specFlags() []Flag {
 	for _, e := range p.Container.Env {
 		values[e.Name] = e.Value // the last of equal names counts
 	}
-	for _, r := range program.Runtimes {
+	for _, r := range program.Runtimes() {
 		for _, s := range slices.Backward(r.Settings) {
 			if f, ok := program.ParseVariable(s.Name, values[s.Name]); ok {
 				add(f, Env, env(s.Name), s.Name, map[bool]rank{true: inScript}[s.Script])
@@ -187,7 +197,9 @@ func (p *Profile) specFlags() []Flag {
 	}
 	for _, list := range p.specCommand() {
 		for _, f := range list.Flags {
-			add(f, Args, list.field, "", inArgs)
+			if p.applies(f) {
+				add(f, Args, list.field, "", inArgs)
+			}
 		}
 	}
 	return byRank(out)
@@ -217,37 +229,66 @@ func (p *Profile) commandLine() (Process, bool) {
 }
 
 func (p *Profile) readFlags() {
+	const noEffect = "has no effect, because it follows the jar, main class or script"
 	flags := append(p.loggedFlags(), p.specFlags()...)
+	for _, list := range p.specCommand() {
+		for _, f := range list.Ignored {
+			p.Ignored = append(p.Ignored, Flag{Flag: f, Source: Args, Evidence: p.Pod.PodField(list.field, f.String(), noEffect)})
+		}
+	}
 	if from := p.Running(); from != nil {
 		if process, ok := from.commandLine(); ok {
 			// gunicorn overwrites its command line if setproctitle is installed, and its process name with it.
 			p.CommandLineRead = !p.Runtime.Retitles && !retitled(process.Name)
+			for _, f := range process.command.Ignored {
+				p.Ignored = append(p.Ignored, Flag{Flag: f, Source: CommandLine, Evidence: from.Pod.FileEvidence(process.dir+"/cmdline", "", f.String(), noEffect)})
+				flags = slices.DeleteFunc(flags, func(s Flag) bool { return s.rank == inArgs && s.String() == f.String() })
+			}
 			flags = p.withCommandLine(flags, from, process)
 		}
 	}
-	// Go, OpenMP and other libraries can be in any process, so only the flags of another interpreter or server are dropped.
 	p.Flags = slices.DeleteFunc(flags, func(f Flag) bool {
-		return p.Basis > BySetting && f.Runtime != "" && f.Runtime != program.OpenMP && f.Runtime != p.Runtime.Name
+		// Go, OpenMP and other libraries can be in any process, so only the flags of another interpreter or server are dropped.
+		foreign := p.Basis > BySetting && f.Runtime != "" && f.Runtime != program.OpenMP && f.Runtime != p.Runtime.Name
+		return foreign || !p.applies(f.Flag) || slices.Contains(p.Owner().Ignores, f.Variable)
 	})
+	for i, f := range p.Flags {
+		p.Flags[i].Computed = f.Computed || f.Source == CommandLine && f.Role == program.HeapMax && p.Owner().SizesItself
+	}
 }
 
-// loggedFlags is the heap size in the options that a JVM echoes at startup. It is the only trace of an ENV of the image or of a
-// buildpack's launcher, and it outlives the process.
+// loggedFlags are the heap sizes in the options that a JVM echoes at startup. They are the only trace of an ENV of the image or of a
+// buildpack's launcher, and they outlive the process.
 func (p *Profile) loggedFlags() []Flag {
 	if p.Runtime.Name != program.JVM {
 		return nil
 	}
+	var out []Flag
+	if f, ok := p.loggedFlag(program.JVMOptionsPickedUp); ok {
+		out = append(out, f)
+	}
+	if f, ok := p.loggedFlag(program.JVMOverridePickedUp); ok && !p.inSpec("_JAVA_OPTIONS") {
+		f.rank = inOverride
+		out = append(out, f)
+	}
+	return out
+}
+
+func (p *Profile) loggedFlag(reason program.Reason) (Flag, bool) {
 	forms := map[string]string{"heapKiB": "-Xmx%sk", "heapMiB": "-Xmx%sm", "heapGiB": "-Xmx%sg", "heapPercent": "-XX:MaxRAMPercentage=%s", "heapFraction": "-XX:MaxRAMFraction=%s"}
 	for _, log := range []Log{p.CurrentLog(), p.LastLog()} {
-		m, _ := log.Find(program.JVMOptionsPickedUp)
+		m, _ := log.Find(reason)
 		for _, name := range slices.Sorted(maps.Keys(m.Numbers)) {
-			parsed := program.Parse(fmt.Sprintf(forms[name], strconv.FormatFloat(m.Numbers[name], 'f', -1, 64))).Flags
-			if len(parsed) == 1 && !slices.ContainsFunc(p.specFlags(), func(f Flag) bool { return f.Role == parsed[0].Role && f.rank != inScript }) {
-				return []Flag{{Flag: parsed[0], Source: CommandLine, Evidence: log.Evidence(m, "the JVM's environment sets "+parsed[0].String())}}
+			for _, f := range program.Parse(fmt.Sprintf(forms[name], strconv.FormatFloat(m.Numbers[name], 'f', -1, 64))).Flags {
+				echoesSpec := slices.ContainsFunc(p.specFlags(), func(s Flag) bool { return s.Role == f.Role && s.rank != inScript })
+				if !echoesSpec || reason == program.JVMOverridePickedUp {
+					// People write whole MiB.
+					return Flag{Flag: f, Source: CommandLine, Computed: f.Bytes%(1<<20) != 0, Evidence: log.Evidence(m, "the JVM's environment sets "+f.String())}, true
+				}
 			}
 		}
 	}
-	return nil
+	return Flag{}, false
 }
 
 func retitled(name string) bool {
@@ -261,7 +302,7 @@ func (p *Profile) withCommandLine(spec []Flag, from *Profile, process Process) [
 		flag := Flag{Flag: f, Source: CommandLine, Evidence: from.Pod.FileEvidence(process.dir+"/cmdline", "", f.String(),
 			fmt.Sprintf("on the command line of %s in pod %s", check.Clip(process.Name), from.Pod.Object.Name))}
 		for _, s := range spec {
-			if (s.rank == inScript || s.rank == inArgs) && s.Role == f.Role && s.Value == f.Value {
+			if (s.rank == inScript || s.rank == inArgs) && s.Role == f.Role && (s.Value == f.Value || s.Bytes > 0 && s.Bytes == f.Bytes) {
 				flag = s
 			}
 		}

@@ -37,6 +37,8 @@ type Profile struct {
 	Because []report.Evidence
 	// Program is the most specific program that was seen, such as "gunicorn", or "".
 	Program string
+	// App is the application, if it is one that changes how its runtime is sized.
+	App program.Runtime
 
 	// Processes are those of the current run, largest first. There are none while the container is down.
 	Processes []Process
@@ -46,6 +48,8 @@ type Profile struct {
 
 	// Flags are the sizing flags from lowest to highest precedence.
 	Flags []Flag
+	// Ignored are the flags that have no effect, because they follow the jar, main class or script.
+	Ignored []Flag
 	// CommandLineRead is set if the program's own command line was read intact, here or in the replica. Otherwise the image may set
 	// flags that are not in Flags. Configuration files and the image's ENV are never visible.
 	CommandLineRead bool
@@ -108,6 +112,7 @@ func (p *Profile) recognize() {
 			}
 		}
 	}
+	p.recognizeApp()
 }
 
 func (p *Profile) is(name program.Name, basis Basis, because report.Evidence) bool {

@@ -64,11 +64,24 @@ var (
 	sharedCauses  = []func(full) (cause, bool){kernelMemory, memoryVolume}
 	programCauses = []func(full) (cause, bool){
 		sharedBuffers, cacheTooLarge, forkCopy, jvmIgnoresLimit, heapTooLarge, workersPerCPU,
-		unboundedCache, unboundedGrowth, offHeap, heapNotSeen, goIgnoresLimit, manyWorkers,
+		unboundedCache, unboundedGrowth, offHeap, heapNotSeen, ownSoftLimit, goIgnoresLimit, manyWorkers,
 	}
 )
 
 func (u full) cause() cause {
+	why := u.firstCause()
+	if text, because, ok := memsize.Misplaced(u.Profile); ok && !u.podLevel {
+		if why.text == "" {
+			why.most = report.Possible // the flag says nothing of what filled the limit
+		} else {
+			why.text += ". "
+		}
+		why.text, why.because = why.text+text, append(slices.Clip(why.because), because)
+	}
+	return why
+}
+
+func (u full) firstCause() cause {
 	ranked := sharedCauses
 	if !u.podLevel && u.limit > 0 {
 		ranked = slices.Concat(sharedCauses, programCauses)

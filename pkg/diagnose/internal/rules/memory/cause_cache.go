@@ -83,7 +83,7 @@ func sharedBuffers(u full) (cause, bool) {
 	why := cause{reason: reasonSharedBuffers, shortFix: "lower shared_buffers", most: provenIf(seen && filled), because: u.Because,
 		text: "Most likely PostgreSQL's shared_buffers is too large for the limit", arithmetic: fmt.Sprintf("25%% of %s = %s", memsize.Text(u.limit), memsize.Text(fits))}
 	s, _ := u.Runtime.Setting(program.SharedBuffers)
-	why.remedies = []report.Remedy{memsize.Set(u.Profile, s, memsize.Value(s, fits)).Remedy("Give the buffer pool a quarter of the limit.", 0)}
+	why.remedies = []report.Remedy{memsize.Set(u.Profile, memsize.Sized(s, fits)).Remedy("Give the buffer pool a quarter of the limit.", 0)}
 	if seen {
 		why.text, why.because = memsize.Source(flag)+" is too large for the limit", append(slices.Clip(why.because), flag.Evidence)
 		why.remedies = warned(why.remedies, "To keep the current size, set limits.memory to at least %s instead.", memsize.Quantity(memsize.RoundUp(flag.Bytes/2*3)))
@@ -98,12 +98,23 @@ func cacheTooLarge(u full) (cause, bool) {
 	if !seen || flag.Bytes <= u.limit/5*4 || fits == 0 {
 		return cause{}, false
 	}
-	fix := memsize.Set(u.Profile, flag.Setting, memsize.Value(flag.Setting, fits)).Remedy("Give the cache half of the limit.", 0)
-	return cause{reason: reasonCacheExceedsLimit, shortFix: "shrink the cache", because: []report.Evidence{flag.Evidence},
-		text:       fmt.Sprintf("%s lets the cache grow to %s, and the program needs memory beyond that", memsize.Source(flag), memsize.Text(flag.Bytes)),
-		arithmetic: fmt.Sprintf("50%% of %s = %s", memsize.Text(u.limit), memsize.Text(fits)),
-		remedies:   warned([]report.Remedy{fix}, "To keep the current size, set limits.memory to at least %s instead.", memsize.Quantity(memsize.RoundUp(flag.Bytes/2*3))),
-	}, true
+	why := cause{reason: reasonCacheExceedsLimit, shortFix: "shrink the cache", because: []report.Evidence{flag.Evidence},
+		text: fmt.Sprintf("%s lets the cache grow to %s, and the program needs memory beyond that", memsize.Source(flag), memsize.Text(flag.Bytes))}
+	if minimum := uint64(flag.Minimum); fits < minimum {
+		raised := max(memsize.RoundUp(2*minimum), memsize.StepOn(u.Pod, u.limit))
+		why.shortFix = "raise the memory limit"
+		if flag.Bytes <= raised/2 {
+			why.remedies = u.raise(memsize.Need{Limit: raised, Why: fmt.Sprintf("the cache cannot be smaller than %s.", memsize.Text(minimum))})
+			return why, true
+		}
+		goal := fmt.Sprintf("Raise limits.memory to %s, and give the cache half of it.", memsize.Quantity(raised))
+		why.remedies = []report.Remedy{memsize.Set(u.Profile, memsize.Sized(flag.Setting, raised/2)).Remedy(goal, raised)}
+		return why, true
+	}
+	edit, keeps := memsize.Set(u.Profile, memsize.Sized(flag.Setting, fits)), memsize.RoundUp(flag.Bytes/2*3)
+	why.arithmetic = fmt.Sprintf("50%% of %s = %s", memsize.Text(u.limit), memsize.Text(fits))
+	why.remedies = edit.OrRaise(memsize.Warn(edit.Remedy("Give the cache half of the limit.", 0), "To keep the current size, set limits.memory to at least %s instead.", memsize.Quantity(keeps)), keeps)
+	return why, true
 }
 
 // unboundedCache: Redis has no maxmemory by default. It overwrites its command line, so a value in the image is never visible.
@@ -126,7 +137,7 @@ func unboundedCache(u full) (cause, bool) {
 	}
 	size, _ := u.Runtime.Setting(program.CacheMax)
 	policy, _ := u.Runtime.Setting(program.EvictionPolicy)
-	fix := memsize.Set(u.Profile, size, memsize.Value(size, fits)).And(policy, "allkeys-lru").Remedy("Bound the data set.", 0)
+	fix := memsize.Set(u.Profile, memsize.Sized(size, fits), memsize.Option{Setting: policy, Value: "allkeys-lru"}).Remedy("Bound the data set.", 0)
 	fix.Warn(report.CautionDataLoss, "allkeys-lru deletes keys, so unless Redis is a cache, keep noeviction and size the limit for the data.")
 	why.remedies = []report.Remedy{fix}
 	return why, true

@@ -1,8 +1,8 @@
 package memory
 
 import (
+	"cmp"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
@@ -28,22 +28,13 @@ func (u full) growsSinceStart() bool {
 
 func rate(t memcg.Trend) string { return memsize.Text(uint64(t.PerSecond()*60)) + " a minute" }
 
-// profilers find what holds a runtime's memory.
-var profilers = map[program.Name]string{
-	program.JVM: "Native Memory Tracking or a heap dump", program.Go: "a pprof heap profile", program.NodeJS: "a heap snapshot",
-	program.Python: "tracemalloc or memray", program.DotNet: "dotnet-gcdump",
-}
-
 // unboundedGrowth needs two measurements that agree: the slope between the samples, and either the length of the killed run or
 // the growth since the start.
 func unboundedGrowth(u full) (cause, bool) {
 	if u.finishes() || !u.growsAsBefore() && !u.growsSinceStart() {
 		return cause{}, false
 	}
-	t, tool := u.trend, "a heap profiler"
-	if known, ok := profilers[u.Runtime.Name]; ok {
-		tool = known
-	}
+	t, tool := u.trend, cmp.Or(u.Runtime.Profiler, "a heap profiler")
 	text := fmt.Sprintf("Most likely a leak: usage grows %s, from %s now to the limit in about %s", rate(t), memsize.Text(t.Now), check.Lasted(t.Left(u.limit)))
 	if !u.killed {
 		text = fmt.Sprintf("Most likely a leak: usage has grown %s since the start %s ago", rate(t), check.Lasted(t.Age))
@@ -68,9 +59,7 @@ func bounded(p *profile.Profile, limit uint64) (has, fits bool) {
 	if heap, ok := p.Heap(limit); ok {
 		return true, heap.Bytes < limit
 	}
-	name := p.Runtime.Name
-	server := len(p.Processes) > 0 && slices.Contains([]string{"memcached", "mysqld", "mariadbd", "mongod", "sqlservr", "varnishd", "cache-main"}, p.Processes[0].Name)
-	return server || name == program.JVM || name == program.Redis || name == program.PostgreSQL || name == program.NodeJS, false
+	return p.Runtime.Bounded, false
 }
 
 // growing reports a container that has not reached its limit, but will if it keeps growing as it has since its start.

@@ -24,12 +24,12 @@ func heapTooLarge(u full) (cause, bool) {
 	heap, known := u.Heap(u.limit)
 	fits := memsize.HeapFor(runtime, u.limit)
 	// The default heap of a JVM is a quarter of the limit and rarely fills it, so a flag that was not seen is the likelier cause.
-	unseen := runtime == program.JVM && heap.Flag == nil && !u.CommandLineRead && u.Basis > profile.ByImage && u.killed
+	unseen := runtime == program.JVM && heap.Flag == nil && !u.CommandLineKnown() && u.Basis > profile.ByImage && u.killed
 	if !u.heapFills() || !unseen && (!known || heap.Flag == nil || heap.Bytes <= fits+fits/10) {
 		return cause{}, false
 	}
 	why := cause{reason: reasonHeapExceedsLimit, shortFix: "fit the heap to the limit", because: u.Because}
-	risk := "If the app needs a larger heap, set limits.memory to " + u.step() + " instead."
+	risk, instead := "If the app needs a larger heap, set limits.memory to "+u.step()+" instead.", memsize.StepOn(u.Pod, u.limit)
 	if unseen {
 		heap, why.most = profile.Heap{}, report.Likely
 		why.text = "Most likely -Xmx or MaxRAMPercentage lets the JVM outgrow the limit; its command line was not read"
@@ -40,9 +40,10 @@ func heapTooLarge(u full) (cause, bool) {
 			why.text = fmt.Sprintf("%s allows a heap of %s, which leaves only %s for off-heap memory", memsize.Source(*heap.Flag), memsize.Text(heap.Bytes), memsize.Text(u.limit-heap.Bytes))
 		}
 		why.most = provenIf(u.CommandLineRead)
-		risk = fmt.Sprintf("If the app needs all %s, set limits.memory to %s instead.", memsize.Text(heap.Bytes), memsize.Quantity(memsize.LimitFor(runtime, heap.Bytes)))
-		if heap.Percent > 0 {
-			risk = "If the app needs a larger heap, raise the heap and limits.memory together."
+		instead = memsize.LimitFor(runtime, heap.Bytes)
+		risk = fmt.Sprintf("If the app needs all %s, set limits.memory to %s instead.", memsize.Text(heap.Bytes), memsize.Quantity(instead))
+		if heap.FollowsLimit() {
+			risk, instead = "If the app needs a larger heap, raise the heap and limits.memory together.", 0
 		}
 	}
 	goal, raised := fmt.Sprintf("Cap the heap at %s.", memsize.Text(fits)), uint64(0)
@@ -55,9 +56,13 @@ func heapTooLarge(u full) (cause, bool) {
 	}
 	limit := max(raised, u.limit)
 	why.arithmetic = fmt.Sprintf("limit %s − %s for %s = heap %s", memsize.Text(limit), memsize.Text(limit-fits), u.Runtime.OffHeap, memsize.Text(fits))
-	why.remedies = []report.Remedy{memsize.SetHeap(u.Profile, heap, fits).Remedy(goal, raised)}
+	edit := memsize.SetHeap(u.Profile, heap, fits)
+	fix := edit.Remedy(goal, raised)
 	if raised == 0 {
-		why.remedies = warned(why.remedies, "%s", risk)
+		fix = memsize.Warn(fix, "%s", risk)
+	}
+	if why.remedies = edit.OrRaise(fix, instead); unseen && len(why.remedies) > 1 {
+		why.remedies[0].Warn(report.CautionPrecondition, "A heap that is a percentage of the limit grows with it. In that case, cap the heap instead.")
 	}
 	return why, true
 }
@@ -82,9 +87,9 @@ func offHeap(u full) (cause, bool) {
 	why.text = fmt.Sprintf("The heap is at most %s (%s), so %s need more than %s", memsize.Text(heap.Bytes), by, u.Runtime.OffHeap, memsize.Text(rest))
 	why.arithmetic = fmt.Sprintf("heap %s + off-heap %s, up from %s = limit %s", memsize.Text(heap.Bytes), memsize.Text(raised-heap.Bytes), memsize.Text(rest), memsize.Text(raised))
 	why.remedies = u.raise(memsize.Need{Limit: raised, Why: "leave the heap as it is, and run this again for the measured peak."})
-	// A percentage would grow with the limit, and an unread command line may set a larger heap than the pod spec.
-	if u.Runtime.Name == program.JVM && (heap.Percent > 0 || !u.CommandLineRead && heap.Flag.Source == profile.Env) {
-		goal := fmt.Sprintf("Raise limits.memory to %s and keep the heap at %s.", memsize.Quantity(raised), memsize.Text(heap.Bytes))
+	// A percentage or a computed size would grow with the limit, and an unread command line may set a larger heap than the pod spec.
+	if u.Runtime.Name == program.JVM && (heap.FollowsLimit() || !u.CommandLineKnown() && heap.Flag.Source == profile.Env) {
+		goal := fmt.Sprintf("Raise limits.memory to %s and keep the heap at %s.", memsize.Quantity(raised), memsize.Text(heap.Bytes&^(memsize.Mi-1)))
 		why.remedies = []report.Remedy{memsize.SetHeap(u.Profile, heap, heap.Bytes).Remedy(goal, raised)}
 	}
 	return why, true
@@ -94,7 +99,7 @@ func offHeap(u full) (cause, bool) {
 // assumed size could shrink the real heap.
 func heapNotSeen(u full) (cause, bool) {
 	byDefault, hasDefault := u.ConfiguredHeap(u.limit)
-	if !u.killed || !hasDefault || byDefault.Flag != nil || !u.CommandLineRead || !u.heapFills() {
+	if !u.killed || !hasDefault || byDefault.Flag != nil || !u.CommandLineKnown() || !u.heapFills() {
 		return cause{}, false
 	}
 	why := cause{reason: reasonOffHeap, shortFix: "raise the memory limit", most: report.Likely, because: u.Because,
@@ -107,16 +112,26 @@ func heapNotSeen(u full) (cause, bool) {
 	return why, true
 }
 
+// ownSoftLimit: a Go program that derives GOMEMLIMIT from the limit has collected its garbage before it is killed.
+func ownSoftLimit(u full) (cause, bool) {
+	app := u.Owner()
+	if _, limited := u.Heap(u.limit); !u.killed || u.Runtime.Name != program.Go || !app.SizesItself || limited || !u.heapFills() {
+		return cause{}, false
+	}
+	return cause{reason: reasonLiveHeap, shortFix: "raise the memory limit", most: report.Likely, because: u.Because, remedies: unknownDemand(u).remedies,
+		text: fmt.Sprintf("%s sets GOMEMLIMIT from the limit by default, so the usage is most likely live data", app.Name)}, true
+}
+
 // goLimit is the GOMEMLIMIT for a Go program that has none.
 func (u full) goLimit() (string, bool) {
 	heap := memsize.HeapFor(program.Go, u.limit)
 	_, limited := u.Heap(u.limit)
 	derived := slices.ContainsFunc(u.Container.Env, func(e corev1.EnvVar) bool { return e.Name == "GOMEMLIMIT" && e.ValueFrom != nil })
-	if u.Runtime.Name != program.Go || limited || derived || heap == 0 || u.podLevel || !u.heapFills() {
+	if u.Runtime.Name != program.Go || limited || derived || u.Owner().SizesItself || heap == 0 || u.podLevel || !u.heapFills() {
 		return "", false
 	}
 	s, _ := u.Runtime.Setting(program.HeapMax)
-	return s.Format(memsize.Value(s, heap)), true
+	return s.Format(s.Value(heap)), true
 }
 
 // goIgnoresLimit: Go lets its heap grow to twice the live data, whatever the limit. At startup the live data may not fit at all,
@@ -134,7 +149,13 @@ func goIgnoresLimit(u full) (cause, bool) {
 	if lazy {
 		why.text = fmt.Sprintf("%s delays garbage collection, and without GOMEMLIMIT Go ignores the limit", gc)
 	}
-	fix := memsize.SetHeap(u.Profile, profile.Heap{}, heap).Remedy("Set GOMEMLIMIT, so that Go collects garbage before it reaches the limit.", 0)
-	why.remedies = warned([]report.Remedy{fix}, "If the live heap is above %s, set limits.memory to %s instead.", memsize.Text(heap), u.step())
+	edit := memsize.SetHeap(u.Profile, profile.Heap{}, heap)
+	fix := edit.Remedy("Set GOMEMLIMIT, so that Go collects garbage before it reaches the limit.", 0)
+	fix = memsize.Warn(fix, "If the live heap is above %s, set limits.memory to %s instead.", memsize.Text(heap), u.step())
+	instead := memsize.StepOn(u.Pod, u.limit)
+	if tuned && gc.Number == 0 { // without collections, garbage fills any limit
+		instead = 0
+	}
+	why.remedies = edit.OrRaise(fix, instead)
 	return why, true
 }

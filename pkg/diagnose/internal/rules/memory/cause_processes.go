@@ -56,16 +56,6 @@ func (u full) saving() (program.Match, bool) {
 	return started, ok && (!done || finished.FromEnd > started.FromEnd)
 }
 
-// workerSettings size the pools of servers. perCPU ones start a worker for each CPU of the node by default.
-var workerSettings = map[string]struct {
-	name   string
-	perCPU bool
-}{
-	"nginx": {"worker_processes", true}, "celery": {"--concurrency", true},
-	"gunicorn": {"--workers", false}, "uvicorn": {"--workers", false}, "hypercorn": {"--workers", false}, "puma": {"--workers", false},
-	"uwsgi": {"--processes", false}, "php-fpm": {"pm.max_children", false},
-}
-
 // pool is a server's worker processes.
 type pool struct {
 	server string
@@ -98,18 +88,30 @@ func (u full) pool() (pool, bool) {
 	return w, u.fill.shmem <= u.fill.total/2
 }
 
+// workerSetting is what sizes a pool: the flag that was seen, or else the setting of its server.
+func (u full) workerSetting(w pool) (program.Setting, bool) {
+	if w.configured {
+		return w.flag.Setting, true
+	}
+	if s, ok := u.App.Setting(program.Workers); ok && w.server == string(u.App.RunsOn) {
+		return s, true
+	}
+	return program.SettingOf(w.server, program.Workers)
+}
+
 // workersPerCPU: the number of workers follows the node's CPUs, so any limit is too low on a larger node.
 func workersPerCPU(u full) (cause, bool) {
 	w, ok := u.pool()
-	setting, known := workerSettings[w.server]
-	if !ok || !known || u.Pod.Node.Object == nil || w.flag.Number > 0 && w.flag.Source != profile.CommandLine {
+	s, known := program.SettingOf(w.server, program.Workers)
+	// A companion is in a configuration file, which is not read, and the server does not start with fewer workers than that.
+	if !ok || !known || len(s.Companions) > 0 || u.Pod.Node.Object == nil || w.flag.Number > 0 && w.flag.Source != profile.CommandLine {
 		return cause{}, false
 	}
 	resources := u.Container.Resources
 	cpus := uint64(max(u.Pod.Node.Object.Status.Capacity.Cpu().Value(), 0))
 	want := uint64(max(resources.Limits.Cpu().Value(), resources.Requests.Cpu().Value(), 1))
 	const many = 8 // workers for each CPU that the container can use
-	byDefault := setting.perCPU && w.flag.Number == 0 && cpus >= many*want
+	byDefault := s.PerCPU && w.flag.Number == 0 && cpus >= many*want
 	switch {
 	case w.workers == 0 && byDefault && !resources.Limits.Cpu().IsZero() && (w.server != "nginx" || u.atStartup()):
 		w.workers = cpus
@@ -131,15 +133,15 @@ func workersPerCPU(u full) (cause, bool) {
 	if want == 0 || want > w.workers/2 {
 		return cause{}, false
 	}
-	s := program.Setting{Name: setting.name, Role: program.Workers}
 	if w.configured {
-		s, why.because = w.flag.Setting, append(slices.Clip(why.because), w.flag.Evidence)
+		why.because = append(slices.Clip(why.because), w.flag.Evidence)
 	}
 	p := u.Profile
 	if p.Basis == profile.Unknown && w.server == "nginx" { // by its image alone
-		p = &profile.Profile{Pod: p.Pod, Container: p.Container, Runtime: program.Lookup(program.Nginx)}
+		p = &profile.Profile{Pod: p.Pod, Container: p.Container, Runtime: program.Lookup(program.Nginx), App: p.App}
 	}
-	fix := memsize.Set(p, s, fmt.Sprint(want)).Remedy(fmt.Sprintf("Run %s.", check.Plural(want, "worker")), 0)
+	s, _ = u.workerSetting(w)
+	fix := memsize.Set(p, memsize.Option{Setting: s, Value: fmt.Sprint(want)}).Remedy(fmt.Sprintf("Run %s.", check.Plural(want, "worker")), 0)
 	why.remedies = []report.Remedy{fix}
 	if w.each > 0 {
 		why.remedies = warned(why.remedies, "If the app needs all %d workers, set limits.memory to %s or more instead.", w.workers, memsize.Quantity(memsize.WithHeadroom(w.workers*w.each+w.parent)))
@@ -166,6 +168,13 @@ func manyWorkers(u full) (cause, bool) {
 			limit, why.arithmetic = need, fmt.Sprintf("%d × %s + %s + 25%% ≈ %s", w.workers, memsize.Text(w.each), memsize.Text(w.parent), memsize.Text(need))
 		}
 	}
-	why.remedies = u.raise(memsize.Need{Limit: limit, Why: "or run fewer workers."})
+	fewer := "or run fewer workers."
+	if s, ok := u.workerSetting(w); ok {
+		fewer = fmt.Sprintf("or run fewer workers, with %s.", s.Name)
+		if len(s.Companions) > 0 {
+			fewer = fmt.Sprintf("or run fewer workers, with %s, which must not be below %s.", s.Name, check.Join(s.Companions))
+		}
+	}
+	why.remedies = u.raise(memsize.Need{Limit: limit, Why: fewer})
 	return why, true
 }

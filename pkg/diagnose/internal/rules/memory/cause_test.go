@@ -40,6 +40,14 @@ func args(words ...string) edit {
 	return func(b *bundletest.Bundle) { b.Container("app").Args = words }
 }
 
+func envFrom(b *bundletest.Bundle) {
+	b.Container("app").EnvFrom = []corev1.EnvFromSource{{ConfigMapRef: &corev1.ConfigMapEnvSource{}}}
+}
+
+func image(name string) edit { return func(b *bundletest.Bundle) { b.Container("app").Image = name } }
+
+func logs(lines ...string) edit { return func(b *bundletest.Bundle) { b.Log("app", false, lines...) } }
+
 // inKernelLog replaces what a pattern matches.
 func inKernelLog(pattern, with string) edit {
 	return func(b *bundletest.Bundle) {
@@ -126,46 +134,56 @@ func TestCauses(t *testing.T) {
 		// want is the reason, severity and confidence, then "/" and the confidence in the cause if one is stated.
 		want, changes string
 	}{
-		"a JVM whose flags were not seen":          {jvmInBackOff, nil, killed, "HeapExceedsLimit critical proven/likely", "_JAVA_OPTIONS, -Xms112m -Xmx112m"},
-		"the same JVM while it runs":               {leakAfterKill, java("java -Xms512m -Xmx512m"), killed, "HeapExceedsLimit critical proven/proven", "_JAVA_OPTIONS, -Xms112m -Xmx112m"},
-		"the entrypoint beats the pod's variable":  {leakAfterKill, all(java("java -Xmx512m"), env("JAVA_TOOL_OPTIONS", "-Xmx64m")), killed, "HeapExceedsLimit critical proven/proven", "_JAVA_OPTIONS, -Xmx112m"},
-		"a variable that is in effect":             {leakAfterKill, all(java("java"), env("JAVA_TOOL_OPTIONS", "-Xss512k -Xmx180m")), killed, "HeapExceedsLimit critical proven/proven", "JAVA_TOOL_OPTIONS, -Xss512k -Xmx112m"},
-		"a variable with redacted options is kept": {leakAfterKill, all(java("java"), env("JAVA_TOOL_OPTIONS", "-Xmx180m ...")), killed, "HeapExceedsLimit critical proven/proven", "_JAVA_OPTIONS, -Xmx112m"},
-		"a heap that fits":                         {leakAfterKill, all(java("java -Xmx64m"), steady), killed, "OffHeap critical proven/likely", "576Mi, 192Mi"},
-		"a default heap is never pinned":           {leakAfterKill, all(java("java"), steady), killed, "OffHeap critical proven/likely", "768Mi, 192Mi"},
-		"Node.js with a flag in the image":         {leakAfterKill, runs(bundletest.Process{Name: "node", Command: "node --max-old-space-size=1024", AnonMiB: 100}), killed, "HeapExceedsLimit critical proven/proven", "--max-old-space-size=112"},
-		"Node.js with a percentage":                {leakAfterKill, all(runs(bundletest.Process{Name: "node", Command: "node", AnonMiB: 100}), env("NODE_OPTIONS", "--max-old-space-size-percentage=98")), killed, "HeapExceedsLimit critical proven/proven", "NODE_OPTIONS, --max-old-space-size=112"},
-		"Go without GOMEMLIMIT":                    {leakAfterKill, all(golang, steady), killed, "GoIgnoresLimit critical proven/likely", "GOMEMLIMIT, 160MiB"},
-		"Go at startup":                            {leakAfterKill, all(golang, steady, lived(3*time.Second)), killed, "ContainerLimit critical proven/likely", "768Mi, 192Mi"},
-		"Go above its GOMEMLIMIT":                  {leakAfterKill, all(golang, steady, env("GOMEMLIMIT", "160MiB")), killed, "LiveHeap critical proven/likely", "GOMEMLIMIT, 648MiB, 768Mi, 192Mi"},
-		"Go that leaks":                            {leakAfterKill, golang, killed, "UnboundedGrowth critical proven/likely", ""},
-		"workers by the node's CPUs":               {gunicorn, nil, killed, "WorkerPerCPU critical proven/likely", "--workers=2"},
-		"workers that were chosen":                 {gunicorn, env("WEB_CONCURRENCY", "5"), killed, "ManyWorkers critical proven/proven", "512Mi, 512Mi"},
-		"Redis without maxmemory":                  {redis, nil, killed, "UnboundedCache critical proven/likely", "--maxmemory 64mb, --maxmemory-policy allkeys-lru"},
-		"Redis with too much":                      {redis, args("--maxmemory", "1gb"), killed, "CacheExceedsLimit critical proven/proven", "--maxmemory 64mb"},
-		"Redis during a snapshot":                  {redis, inKernelLog(`(?m)^(.*)\d+ +\d+( +\d+ +0 +\d+ +0 +\d+ redis-server)$`, "$0\n$0"), killed, "ForkCopyOnWrite critical proven/proven", "320Mi, 128Mi"},
-		"shared buffers":                           {postgres, nil, killed, "SharedBuffers critical proven/likely", "-c shared_buffers=32MB"},
-		"shared buffers beside a volume":           {postgres, func(b *bundletest.Bundle) { bundletest.MemoryVolume(b, "16Mi") }, killed, "SharedBuffers critical proven/likely", "-c shared_buffers=32MB"},
-		"a volume without a size":                  {postgres, volume(""), killed, "MemoryVolumeFull critical proven/proven", "null"},
-		"a volume with a size":                     {postgres, volume("120Mi"), killed, "MemoryVolumeFull critical proven/proven", "256Mi, 256Mi"},
-		"a large start":                            {largeStart, nil, killed, "ContainerLimit critical proven/likely", "512Mi, 512Mi"},
-		"a leak":                                   {leakAfterKill, nil, killed, "UnboundedGrowth critical proven/likely", ""},
-		"a spike":                                  {leakAfterKill, steady, killed, "ContainerLimit critical proven/likely", "768Mi, 192Mi"},
-		"one slope that fits nothing else":         {leakAfterKill, all(holdsMiB(20, 100), lived(2*time.Hour)), killed, "ContainerLimit critical proven", "768Mi, 192Mi"},
-		"a Job that grows with its input":          {leakAfterKill, func(b *bundletest.Bundle) { b.Pod().Spec.RestartPolicy = corev1.RestartPolicyOnFailure }, killed, "ContainerLimit critical proven", "768Mi, 192Mi"},
-		"a leak before its first kill":             {leakBeforeKill, nil, near, "UnboundedGrowth warning likely/likely", ""},
-		"a cache that may level off":               {leakBeforeKill, runs(bundletest.Process{Name: "memcached", AnonMiB: 70}), near, "UnboundedGrowth info possible/possible", ""},
-		"a heap on its way to its ceiling":         {leakBeforeKill, java("java -Xmx72m"), healthy, " info proven", ""},
-		"a burst of allocations":                   {leakBeforeKill, holdsMiB(40, 70), healthy, " info proven", ""},
-		"Redis that stalls at its limit":           {bundletest.CachePod, stalled(1), report.MemoryReclaimThrash, "UnboundedCache warning proven/likely", "--maxmemory 64mb, --maxmemory-policy allkeys-lru"},
-		"Redis that stalls during a snapshot":      {bundletest.CachePod, stalled(2), report.MemoryReclaimThrash, "ForkCopyOnWrite warning proven/likely", "208Mi, 128Mi"},
-		"full but flat":                            {fullJVM, nil, healthy, " info likely", ""},
-		"full, and at the limit before":            {fullJVM, peakMiB(364), near, " warning proven", "560Mi, 560Mi"},
-		"full, and not sampled":                    {fullJVM, (*bundletest.Bundle).OneReading, near, " warning proven", "560Mi, 560Mi"},
-		"after a generous step":                    {fullJVM, all(runs(bundletest.Process{Name: "python3", AnonMiB: 20}), holdsMiB(20, 20), peakMiB(120)), healthy, "LimitAbovePeak info proven", "160Mi, 160Mi"},
-		"files in use count toward a lower limit":  {fullJVM, all(runs(bundletest.Process{Name: "python3", AnonMiB: 20}), cachesMiB(20, 100), peakMiB(121)), healthy, "LimitAbovePeak info proven", "224Mi, 224Mi"},
-		"files that fill half of the limit":        {fullJVM, all(runs(bundletest.Process{Name: "python3", AnonMiB: 20}), cachesMiB(20, 180), peakMiB(201)), healthy, " info proven", ""},
-		"a default heap shrinks with the limit":    {fullJVM, all(java("java"), holdsMiB(100, 100), peakMiB(120)), healthy, " info proven", ""},
+		"a JVM whose flags were not seen":                   {jvmInBackOff, nil, killed, "HeapExceedsLimit critical proven/likely", "768Mi, 768Mi"},
+		"the same JVM while it runs":                        {leakAfterKill, java("java -Xms512m -Xmx512m"), killed, "HeapExceedsLimit critical proven/proven", "_JAVA_OPTIONS, -Xms112m -Xmx112m"},
+		"the entrypoint beats the pod's variable":           {leakAfterKill, all(java("java -Xmx512m"), env("JAVA_TOOL_OPTIONS", "-Xmx64m")), killed, "HeapExceedsLimit critical proven/proven", "_JAVA_OPTIONS, -Xmx112m"},
+		"a variable that is in effect":                      {leakAfterKill, all(java("java"), env("JAVA_TOOL_OPTIONS", "-Xss512k -Xmx180m")), killed, "HeapExceedsLimit critical proven/proven", "JAVA_TOOL_OPTIONS, -Xss512k -Xmx112m"},
+		"a variable with redacted options is kept":          {leakAfterKill, all(java("java"), env("JAVA_TOOL_OPTIONS", "-Xmx180m ...")), killed, "HeapExceedsLimit critical proven/proven", "_JAVA_OPTIONS, -Xmx112m"},
+		"a script variable that was not seen passed on":     {leakAfterKill, all(java(""), env("JAVA_OPTS", "-Xmx180m")), killed, "HeapExceedsLimit critical proven/likely", "304Mi, 192Mi"},
+		"a percentage that a larger limit does not fix":     {leakAfterKill, all(java(""), env("JAVA_TOOL_OPTIONS", "-XX:MinRAMPercentage=95 -XX:MaxRAMPercentage=95")), killed, "HeapExceedsLimit critical proven/likely", "-Xms112m, -Xmx112m"},
+		"the image sets the override":                       {leakAfterKill, all(java("java -Xmx512m"), logs("Picked up _JAVA_OPTIONS: -Dkey=1")), killed, "HeapExceedsLimit critical proven/proven", "864Mi, 192Mi"},
+		"the image may set -Xms":                            {leakAfterKill, all(java("java -Xmx512m"), logs("Picked up JAVA_TOOL_OPTIONS: -Dkey=1")), killed, "HeapExceedsLimit critical proven/proven", "_JAVA_OPTIONS, -Xms112m -Xmx112m"},
+		"a buildpack would give a larger limit to the heap": {leakAfterKill, all(java("java"), steady, logs("Calculated JVM Memory Configuration: -Xmx64M", "Picked up JAVA_TOOL_OPTIONS: -Xmx64M")), killed, "OffHeap critical proven/likely", "_JAVA_OPTIONS, -Xmx64m, 576Mi, 192Mi"},
+		"a flag after the jar":                              {leakAfterKill, all(java("java -jar app.jar -Xmx512m"), args("-Xmx512m"), steady), killed, "OffHeap critical proven/likely", "768Mi, 192Mi"},
+		"Go whose envFrom may set GOMEMLIMIT":               {leakAfterKill, all(golang, steady, envFrom), killed, "GoIgnoresLimit critical proven/likely", "768Mi, 192Mi"},
+		"Prometheus sets GOMEMLIMIT itself":                 {leakAfterKill, all(golang, steady, image("prom/prometheus:v3.5.0")), killed, "LiveHeap critical proven/likely", "768Mi, 192Mi"},
+		"Prometheus 2 does not":                             {leakAfterKill, all(golang, steady, image("prom/prometheus:v2.55.1")), killed, "GoIgnoresLimit critical proven/likely", "GOMEMLIMIT, 160MiB"},
+		"--workers of an unknown program":                   {largeStart, args("--workers=10"), killed, "ContainerLimit critical proven/likely", "512Mi, 512Mi"},
+		"a heap that fits":                                  {leakAfterKill, all(java("java -Xmx64m"), steady), killed, "OffHeap critical proven/likely", "576Mi, 192Mi"},
+		"a default heap is never pinned":                    {leakAfterKill, all(java("java"), steady), killed, "OffHeap critical proven/likely", "768Mi, 192Mi"},
+		"Node.js with a flag in the image":                  {leakAfterKill, runs(bundletest.Process{Name: "node", Command: "node --max-old-space-size=1024", AnonMiB: 100}), killed, "HeapExceedsLimit critical proven/proven", "--max-old-space-size=112"},
+		"Node.js with a percentage":                         {leakAfterKill, all(runs(bundletest.Process{Name: "node", Command: "node", AnonMiB: 100}), env("NODE_OPTIONS", "--max-old-space-size-percentage=98")), killed, "HeapExceedsLimit critical proven/proven", "NODE_OPTIONS, --max-old-space-size=112"},
+		"Go without GOMEMLIMIT":                             {leakAfterKill, all(golang, steady), killed, "GoIgnoresLimit critical proven/likely", "GOMEMLIMIT, 160MiB"},
+		"Go at startup":                                     {leakAfterKill, all(golang, steady, lived(3*time.Second)), killed, "ContainerLimit critical proven/likely", "768Mi, 192Mi"},
+		"Go above its GOMEMLIMIT":                           {leakAfterKill, all(golang, steady, env("GOMEMLIMIT", "160MiB")), killed, "LiveHeap critical proven/likely", "GOMEMLIMIT, 648MiB, 768Mi, 192Mi"},
+		"Go that leaks":                                     {leakAfterKill, golang, killed, "UnboundedGrowth critical proven/likely", ""},
+		"workers by the node's CPUs":                        {gunicorn, nil, killed, "WorkerPerCPU critical proven/likely", "--workers=2"},
+		"workers that were chosen":                          {gunicorn, env("WEB_CONCURRENCY", "5"), killed, "ManyWorkers critical proven/proven", "512Mi, 512Mi"},
+		"Redis without maxmemory":                           {redis, nil, killed, "UnboundedCache critical proven/likely", "--maxmemory 64mb, --maxmemory-policy allkeys-lru"},
+		"Redis with too much":                               {redis, args("--maxmemory", "1gb"), killed, "CacheExceedsLimit critical proven/proven", "--maxmemory 64mb"},
+		"Redis during a snapshot":                           {redis, inKernelLog(`(?m)^(.*)\d+ +\d+( +\d+ +0 +\d+ +0 +\d+ redis-server)$`, "$0\n$0"), killed, "ForkCopyOnWrite critical proven/proven", "320Mi, 128Mi"},
+		"shared buffers":                                    {postgres, nil, killed, "SharedBuffers critical proven/likely", "-c shared_buffers=32MB"},
+		"shared buffers beside a volume":                    {postgres, func(b *bundletest.Bundle) { bundletest.MemoryVolume(b, "16Mi") }, killed, "SharedBuffers critical proven/likely", "-c shared_buffers=32MB"},
+		"a volume without a size":                           {postgres, volume(""), killed, "MemoryVolumeFull critical proven/proven", "null"},
+		"a volume with a size":                              {postgres, volume("120Mi"), killed, "MemoryVolumeFull critical proven/proven", "256Mi, 256Mi"},
+		"a large start":                                     {largeStart, nil, killed, "ContainerLimit critical proven/likely", "512Mi, 512Mi"},
+		"a leak":                                            {leakAfterKill, nil, killed, "UnboundedGrowth critical proven/likely", ""},
+		"a spike":                                           {leakAfterKill, steady, killed, "ContainerLimit critical proven/likely", "768Mi, 192Mi"},
+		"one slope that fits nothing else":                  {leakAfterKill, all(holdsMiB(20, 100), lived(2*time.Hour)), killed, "ContainerLimit critical proven", "768Mi, 192Mi"},
+		"a Job that grows with its input":                   {leakAfterKill, func(b *bundletest.Bundle) { b.Pod().Spec.RestartPolicy = corev1.RestartPolicyOnFailure }, killed, "ContainerLimit critical proven", "768Mi, 192Mi"},
+		"a leak before its first kill":                      {leakBeforeKill, nil, near, "UnboundedGrowth warning likely/likely", ""},
+		"a cache that may level off":                        {leakBeforeKill, runs(bundletest.Process{Name: "memcached", AnonMiB: 70}), near, "UnboundedGrowth info possible/possible", ""},
+		"a heap on its way to its ceiling":                  {leakBeforeKill, java("java -Xmx72m"), healthy, " info proven", ""},
+		"a burst of allocations":                            {leakBeforeKill, holdsMiB(40, 70), healthy, " info proven", ""},
+		"Redis that stalls at its limit":                    {bundletest.CachePod, stalled(1), report.MemoryReclaimThrash, "UnboundedCache warning proven/likely", "--maxmemory 64mb, --maxmemory-policy allkeys-lru"},
+		"Redis that stalls during a snapshot":               {bundletest.CachePod, stalled(2), report.MemoryReclaimThrash, "ForkCopyOnWrite warning proven/likely", "208Mi, 128Mi"},
+		"full but flat":                                     {fullJVM, nil, healthy, " info likely", ""},
+		"full, and at the limit before":                     {fullJVM, peakMiB(364), near, " warning proven", "560Mi, 560Mi"},
+		"full, and not sampled":                             {fullJVM, (*bundletest.Bundle).OneReading, near, " warning proven", "560Mi, 560Mi"},
+		"after a generous step":                             {fullJVM, all(runs(bundletest.Process{Name: "python3", AnonMiB: 20}), holdsMiB(20, 20), peakMiB(120)), healthy, "LimitAbovePeak info proven", "160Mi, 160Mi"},
+		"files in use count toward a lower limit":           {fullJVM, all(runs(bundletest.Process{Name: "python3", AnonMiB: 20}), cachesMiB(20, 100), peakMiB(121)), healthy, "LimitAbovePeak info proven", "224Mi, 224Mi"},
+		"files that fill half of the limit":                 {fullJVM, all(runs(bundletest.Process{Name: "python3", AnonMiB: 20}), cachesMiB(20, 180), peakMiB(201)), healthy, " info proven", ""},
+		"a default heap shrinks with the limit":             {fullJVM, all(java("java"), holdsMiB(100, 100), peakMiB(120)), healthy, " info proven", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := c.on(t)

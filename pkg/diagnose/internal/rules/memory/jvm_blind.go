@@ -124,7 +124,7 @@ func jvmIgnoresLimit(u full) (cause, bool) {
 	if b.old || u.Pod.Mode == cgroup.V1 {
 		newer = "a newer JDK (8u372, 11.0.16, 17)"
 	}
-	fix := memsize.SetHeap(u.Profile, profile.Heap{}, heap).Remedy(fmt.Sprintf("Cap the heap at %s, or use %s.", memsize.Text(heap), newer), 0)
+	fix := memsize.SetHeap(u.Profile, profile.Heap{}, heap).OnlyIf(!b.unsure).Remedy(fmt.Sprintf("Cap the heap at %s, or use %s.", memsize.Text(heap), newer), 0)
 	why.remedies = warned([]report.Remedy{fix}, "If the app needs a larger heap, raise the heap and limits.memory together.")
 	return why, true
 }

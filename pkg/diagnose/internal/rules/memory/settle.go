@@ -83,7 +83,7 @@ func reserved(p *profile.Profile, limit, peak uint64) (uint64, bool) {
 		return 0, false
 	}
 	if heap, ok := p.Heap(limit); ok || name == program.JVM {
-		return max(memsize.WithHeadroom(heap.Bytes), memsize.RoundUp(heap.Bytes+32*memsize.Mi)), heap.Percent == 0 && heap.Flag != nil
+		return max(memsize.WithHeadroom(heap.Bytes), memsize.RoundUp(heap.Bytes+32*memsize.Mi)), !heap.FollowsLimit() && heap.Flag != nil
 	}
 	floor := uint64(0)
 	if cache, ok := p.Flag(program.CacheMax); ok {

@@ -67,7 +67,7 @@ func crashedBySignal(c *facts.Pod) []report.Finding {
 		if end.ExitCode == exits.SIGBUS {
 			if a, full := memsize.DevShmFull(profile.Of(c, k)); full {
 				f.Cap(report.Likely)
-				f.Figures[0].Text, f.Because, f.Remedies = a.Cause, append(f.Because, a.Because...), []report.Remedy{a.Remedy}
+				f.Figures[0].Text, f.Because, f.Remedies = a.Cause, append(f.Because, a.Because...), a.Remedies
 			}
 		}
 		out = append(out, f)

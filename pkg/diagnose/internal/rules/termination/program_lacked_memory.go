@@ -56,7 +56,7 @@ func programLackedMemory(c *facts.Pod) []report.Finding {
 func fixExhausted(c *facts.Pod, k facts.Container, said complaint, f *report.Finding) {
 	if a, ok := memsize.Exhausted(profile.Of(c, k), said.log, program.Reason(said.Reason)); ok {
 		f.Figures = slices.Insert(f.Figures, 1, report.FigureCause.Row(a.Cause))
-		f.Because, f.Arithmetic, f.Remedies = append(f.Because, a.Because...), a.Arithmetic, []report.Remedy{a.Remedy}
+		f.Because, f.Arithmetic, f.Remedies = append(f.Because, a.Because...), a.Arithmetic, a.Remedies
 		if f.CapCause(report.Proven); a.Assumed {
 			f.CapCause(report.Likely)
 		}

@@ -134,8 +134,15 @@
   shortFix: 'raise max-old-space-size'
   examples:
   - 'FATAL ERROR: Reached heap limit Allocation failed - JavaScript heap out of memory'
+- reason: GoMemLimitMalformed
+  pattern: 'fatal error: malformed GOMEMLIMIT'
+  headline: 'Go rejected the value of GOMEMLIMIT'
+  fix: 'Write GOMEMLIMIT as a whole number with B, KiB, MiB or GiB, such as 400MiB. Go does not accept Mi or M.'
+  shortFix: 'correct GOMEMLIMIT'
+  examples:
+  - 'fatal error: malformed GOMEMLIMIT; see `go doc runtime/debug.SetMemoryLimit`'
 - reason: PHPMemoryLimit
-  pattern: '(?im)allowed memory size of \d+ bytes exhausted'
+  pattern: '(?im)allowed memory size (of \d+ bytes )?exhausted'
   headline: 'PHP reached its memory_limit'
   fix: 'Raise memory_limit in the PHP configuration, and keep it below limits.memory.'
   shortFix: 'raise PHP''s memory_limit'
@@ -148,6 +155,20 @@
   shortFix: 'raise limits.memory'
   examples:
   - 'Unhandled exception. System.OutOfMemoryException: Exception of type ''System.OutOfMemoryException'' was thrown.'
+- reason: DotNetOutOfMemory
+  pattern: '(?m)^Out of memory\.$'
+  headline: 'the program ran out of memory and aborted'
+  fix: 'If it is a .NET program, raise limits.memory, of which it uses 75% for its heap. Otherwise check the log for the allocation that failed.'
+  shortFix: 'check the heap limit'
+  examples:
+  - 'Out of memory.'
+- reason: RedisMaxMemory
+  pattern: 'OOM command not allowed when used memory'
+  headline: 'a Redis server at its maxmemory rejected a write'
+  fix: 'Raise maxmemory of that server together with its memory limit, or give it an eviction policy if it is a cache. This container''s limit is not the cause.'
+  shortFix: 'check the Redis server'
+  examples:
+  - 'OOM command not allowed when used memory > ''maxmemory''.'
 - reason: ChildKilled
   pattern: '(?im)signal: killed|sent SIGKILL|exited on signal 9|signal 9\b|(killed|terminated|died)\b.{0,20}\bSIGKILL|killed by signal: killed|killed signal terminated program|(exit|exited|error|errno)( with)?( status| code| with code)?:? 137\b|^\S+: line \d+: +\d+ killed\b|process in the process pool was terminated abruptly'
   headline: 'a child process was killed, most likely by the OOM killer'

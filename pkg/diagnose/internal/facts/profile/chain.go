@@ -1,0 +1,122 @@
+package profile
+
+import (
+	"fmt"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/program"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// This file decides whether a command may change a setting. That needs its whole chain: the present value, where it comes from,
+// and what overrides it.
+
+// variable returns the entry that counts for a name, which is the last.
+func variable(env []corev1.EnvVar, name string) (corev1.EnvVar, bool) {
+	for _, e := range slices.Backward(env) {
+		if e.Name == name {
+			return e, true
+		}
+	}
+	return corev1.EnvVar{}, false
+}
+
+func (p *Profile) inSpec(name string) bool {
+	_, ok := variable(p.Container.Env, name)
+	return ok
+}
+
+// Definitions are a variable's entries in the pod spec and in the workload's template, which a command edits and which may be newer.
+func (p *Profile) Definitions(name string) []corev1.EnvVar {
+	var out []corev1.EnvVar
+	if e, ok := variable(p.Container.Env, name); ok {
+		out = append(out, e)
+	}
+	if t := p.Pod.Template(p.Container.Name); t != nil {
+		if e, ok := variable(t.Env, name); ok {
+			out = append(out, e)
+		}
+	}
+	return out
+}
+
+// referenced reports whether a variable's value comes from another object or field.
+func (p *Profile) referenced(name string) bool {
+	return slices.ContainsFunc(p.Definitions(name), func(e corev1.EnvVar) bool { return e.ValueFrom != nil })
+}
+
+// SetElsewhere reports whether a variable is known to have a value that the pod spec does not show.
+func (p *Profile) SetElsewhere(name string) bool {
+	o, _ := program.OptionsNamed(name)
+	return p.referenced(name) || !p.inSpec(name) && p.logged(o.Logged)
+}
+
+// UnreadOptions reports whether the pod spec takes variables that may hold the runtime's flags from a ConfigMap or Secret.
+func (p *Profile) UnreadOptions() bool {
+	return len(p.Container.EnvFrom) > 0 || slices.ContainsFunc(p.Container.Env, func(e corev1.EnvVar) bool {
+		return e.ValueFrom != nil && program.HoldsOptions(e.Name)
+	})
+}
+
+// HiddenOptions reports whether there are signs of flags that were not seen.
+func (p *Profile) HiddenOptions() bool {
+	return p.UnreadOptions() || slices.ContainsFunc(p.Runtime.Options, func(o program.Options) bool { return p.SetElsewhere(o.Name) })
+}
+
+// CommandLineKnown reports whether the runtime's command line was read, or is the container's command in the pod spec.
+func (p *Profile) CommandLineKnown() bool {
+	command := program.Parse(p.Container.Command...)
+	return p.CommandLineRead || command.Direct && p.Runtime.Launcher != nil && slices.Contains(p.Runtime.Programs, command.Programs[0])
+}
+
+// Observed reports whether a flag of the JVM or Node.js is known to be in effect, or with nil, that none is.
+func (p *Profile) Observed(f *Flag) bool {
+	// A size in any place overrides a percentage.
+	beats := func(place rank) bool { return f != nil && f.Bytes > 0 && f.rank > place }
+	for _, o := range p.Runtime.Options {
+		if o.Overrides && p.SetElsewhere(o.Name) || !o.Script && p.referenced(o.Name) && !beats(inScript) {
+			return false
+		}
+	}
+	switch {
+	case f == nil:
+		return p.CommandLineKnown() && !p.UnreadOptions()
+	case f.rank == inScript: // no script was seen to pass it on
+		return false
+	}
+	return beats(onCommandLine) || p.CommandLineKnown()
+}
+
+// CanSet reports whether a command may set a variable that is a setting itself, such as GOMEMLIMIT.
+func (p *Profile) CanSet(s program.Setting) bool {
+	if s.Form != program.Variable || !s.Tested || p.SetElsewhere(s.Name) {
+		return false
+	}
+	for _, f := range slices.Backward(p.Flags) {
+		if f.Name == s.Name {
+			return f.Source == Env // an assignment in a shell command overrides the environment
+		}
+	}
+	reads := p.Basis > ByImage && slices.ContainsFunc(p.Runtime.Settings, func(own program.Setting) bool { return own.Name == s.Name })
+	return reads && !p.inSpec(s.Name) && len(p.Container.EnvFrom) == 0
+}
+
+// Overwrites is the risk of setting a variable that the pod spec does not define.
+func (p *Profile) Overwrites(name string) report.Cautions {
+	source := "the image"
+	if len(p.Container.EnvFrom) > 0 {
+		source = "the image or envFrom"
+	}
+	text := fmt.Sprintf("If %s sets %s, this replaces that value.", source, name)
+	switch {
+	case p.SetElsewhere(name):
+		text = fmt.Sprintf("%s is set outside the pod spec. Change it there, or its other options are lost.", name)
+	case p.inSpec(name):
+		return nil
+	case program.HoldsOptions(name):
+		text = fmt.Sprintf("If %s sets %s, repeat its options, or they are lost.", source, name)
+	}
+	return report.Warn(report.CautionOverwrite, text)
+}

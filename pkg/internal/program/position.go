@@ -1,0 +1,82 @@
+package program
+
+import (
+	"slices"
+	"strings"
+)
+
+// word is a part of an argument. Arguments are split because one may be a whole shell command.
+type word struct {
+	text string
+	// first: it starts an argument. whole: it is all of it. shellWord: a shell would start an argument with it.
+	first, whole, shellWord bool
+}
+
+// split takes arguments, each of which may be a /proc/PID/cmdline.
+func split(arguments []string) []word {
+	var out []word
+	for argument := range strings.SplitSeq(strings.Join(arguments, "\x00"), "\x00") {
+		first, begin, starts := len(out), -1, true
+		var quote rune
+		for i, r := range argument + " " {
+			isQuote := r == '"' || r == '\''
+			if r > ' ' && r != ';' && !isQuote {
+				if begin < 0 {
+					begin = i
+				}
+				continue
+			}
+			if begin >= 0 {
+				out = append(out, word{text: argument[begin:i], first: len(out) == first, shellWord: starts})
+				begin, starts = -1, false
+			}
+			switch {
+			case r == quote:
+				quote = 0
+			case quote == 0 && isQuote:
+				quote = r
+			case quote == 0:
+				starts = true
+			}
+		}
+		if len(out) == first+1 {
+			out[first].whole = true
+		}
+	}
+	return out
+}
+
+// position follows the arguments of a [Launcher] up to the jar, main class or script. In doubt it stays before it.
+type position struct {
+	valueOptions []string
+	inShell      bool
+	// atValue: the next argument belongs to an option. lost: a command substitution hides where arguments start.
+	atValue, lost bool
+	pastMain      bool
+}
+
+// advance takes the next word. kept is set for one that a reduced command line has too, and that may have moved there.
+func (p *position) advance(w word, kept bool) {
+	starts := w.first
+	if p.inShell {
+		starts = w.shellWord
+	}
+	switch {
+	case p.pastMain || p.lost || !starts:
+	case p.inShell && (strings.Contains(w.text, "`") || strings.Count(w.text, "(") > strings.Count(w.text, ")")):
+		p.lost = true
+	case p.atValue:
+		p.atValue = false
+	case slices.Contains(p.valueOptions, w.text):
+		p.atValue = true
+	default:
+		p.pastMain = !kept && mayBeMain(w.text)
+	}
+}
+
+// mayBeMain is false for options, @argfiles, and variables that may expand to options.
+func mayBeMain(text string) bool {
+	c := text[0]
+	plain := c == '.' || c == '/' || c == '_' || '0' <= c && c <= '9' || 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z'
+	return plain && text != Omitted && !strings.Contains(text, "=")
+}
