@@ -34,7 +34,7 @@ func (d *writer) answer(s section, v render.View) {
 	d.Shut()
 	d.figures(render.FiguresOf(*a))
 	if a.Fix != nil {
-		d.fix(*a.Fix)
+		d.fix(shownFix(*a.Fix))
 	}
 	if len(s.soToo) > 0 {
 		d.Open(markup.P, markup.Class.Is("so-too"))
@@ -103,8 +103,11 @@ func (d *writer) moment(t metav1.Time) {
 	d.Put(markup.Time, t.UTC().Format("2006-01-02 15:04:05")+" UTC", markup.DateTime.Is(t.UTC().Format("2006-01-02T15:04:05Z")))
 }
 
+// shownFix is what the page shows of an answer's fix, or of a remedy.
+type shownFix report.Fix
+
 // fix is what to do, with a command that one click selects.
-func (d *writer) fix(f report.Fix) {
+func (d *writer) fix(f shownFix) {
 	d.Open(markup.Div, markup.Class.Is("fix"))
 	if f.Summary != "" {
 		d.labelled("Fix", f.Summary)
@@ -121,8 +124,8 @@ func (d *writer) fix(f report.Fix) {
 	d.Shut()
 }
 
-func fixOf(m report.Remedy) report.Fix {
-	return report.Fix{Summary: m.Summary, Command: m.Command, Caution: m.Caution, Check: m.Check, Undo: m.Undo}
+func fixOf(m report.Remedy) shownFix {
+	return shownFix{Summary: m.Summary, Command: m.Command, Caution: m.Caution, Check: m.Check, Undo: m.Undo}
 }
 
 // undo is folded, so that its command is not taken for the fix.

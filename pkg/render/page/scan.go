@@ -86,7 +86,7 @@ func (d *writer) opened(r report.Report, v render.View, line render.ScanLine, i 
 	d.figures(row.Answer.Figures)
 	d.labelled("Affects", line.Whom)
 	if f := row.Answer.Fix; f != nil {
-		d.fix(*f)
+		d.fix(shownFix(*f))
 	}
 	d.finding(r.Findings[i], v)
 	d.Shut()
