@@ -133,8 +133,10 @@ func NewCmdExplain(streams genericiooptions.IOStreams) *cobra.Command {
 			}
 			switch {
 			case (kind == kindPod || isWorkload(resource)) && ok:
-				if f := cmd.Flags().Lookup("karpenter-version"); f.Changed {
-					return usageErrorf(cmd, "--karpenter-version applies only to nodes and nodepools")
+				for _, name := range []string{"karpenter-version", "autoscaler-args"} {
+					if cmd.Flags().Changed(name) {
+						return usageErrorf(cmd, "--%s applies only to nodes and nodepools", name)
+					}
 				}
 				return pod.execute(cmd, args)
 			case strings.EqualFold(resource, "finding") && ok:

@@ -3,22 +3,26 @@ package cli
 import (
 	"fmt"
 	"os"
+	"strings"
 	"time"
 	_ "time/tzdata" // --timezone must not hang on what the machine has
+	"unicode"
 
 	"github.com/spf13/cobra"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/price"
 	"github.com/noderes/kubectl-noderes/pkg/manifest"
 )
 
-// karpenterOptions are what a question supposes of Karpenter.
+// karpenterOptions are what a question supposes of Karpenter and of Cluster Autoscaler.
 type karpenterOptions struct {
-	version  string
-	timezone string
-	zone     *time.Location
+	version        string
+	autoscalerArgs string
+	timezone       string
+	zone           *time.Location
 	// pricesFile states prices, for commands that weigh them.
 	pricesFile string
 	prices     price.Metrics
@@ -27,6 +31,8 @@ type karpenterOptions struct {
 func (o *karpenterOptions) addFlags(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&o.version, "karpenter-version", "", "Karpenter version whose rules to apply, such as 1.14 or v1.6.4, if it cannot be detected")
 	mustRegister(cmd, "karpenter-version", cobra.NoFileCompletions)
+	cmd.Flags().StringVar(&o.autoscalerArgs, "autoscaler-args", "", "Cluster Autoscaler arguments that your provider hides, such as scale-down-utilization-threshold=0.7,skip-nodes-with-local-storage=true")
+	mustRegister(cmd, "autoscaler-args", cobra.NoFileCompletions)
 }
 
 // addZoneFlag is for commands that print times.
@@ -61,6 +67,9 @@ func (o *karpenterOptions) validate() error {
 			return fmt.Errorf("--timezone=%q is not a known time zone: use an IANA name such as Asia/Seoul or UTC", o.timezone)
 		}
 	}
+	if err := o.validateAutoscalerArgs(); err != nil {
+		return fmt.Errorf("--autoscaler-args: %w", err)
+	}
 	if o.version == "" {
 		return nil
 	}
@@ -70,8 +79,30 @@ func (o *karpenterOptions) validate() error {
 	return nil
 }
 
+// autoscalerWords splits a command line, or NAME=VALUE pairs as providers list them.
+func (o *karpenterOptions) autoscalerWords() []string {
+	words := strings.FieldsFunc(o.autoscalerArgs, func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
+	for i, word := range words {
+		if strings.Contains(word, "=") && !strings.HasPrefix(word, "-") {
+			words[i] = "--" + word
+		}
+	}
+	return words
+}
+
+// validateAutoscalerArgs accepts flags that do not affect scale-down beside those that do, so that a whole command line can be pasted.
+func (o *karpenterOptions) validateAutoscalerArgs() error {
+	switch s := autoscaler.ParseArgs(o.autoscalerWords(), autoscaler.Version{}); {
+	case len(s.Invalid) > 0:
+		return fmt.Errorf("invalid value in %q", s.Invalid[0])
+	case o.autoscalerArgs != "" && len(s.Set) == 0:
+		return fmt.Errorf("%q has no flag that affects scale-down, such as --%s=0.7", o.autoscalerArgs, autoscaler.FlagUtilization)
+	}
+	return nil
+}
+
 func (o *karpenterOptions) options() diagnose.RemovalOptions {
-	return diagnose.RemovalOptions{KarpenterVersion: o.version, Prices: o.prices.Types, Sizes: o.prices.Sizes, Zone: o.zone}
+	return diagnose.RemovalOptions{KarpenterVersion: o.version, AutoscalerArgs: o.autoscalerWords(), Prices: o.prices.Types, Sizes: o.prices.Sizes, Zone: o.zone}
 }
 
 // readFile reads a regular file of at most so many bytes.

@@ -133,7 +133,7 @@ func (o *planOptions) show(w io.Writer, r report.Report) error {
 	case formatMarkdown:
 		return render.PlanMarkdown(w, r)
 	case formatHTML:
-		o.asked = slices.Concat([]string{"plan"}, o.names, flagWords("--at", o.atFlag, "--karpenter-version", o.karpenter.version, "--prices", o.karpenter.pricesFile))
+		o.asked = slices.Concat([]string{"plan"}, o.names, flagWords("--at", o.atFlag, "--karpenter-version", o.karpenter.version, "--autoscaler-args", o.karpenter.autoscalerArgs, "--prices", o.karpenter.pricesFile))
 		for _, file := range o.manifests.files {
 			o.asked = append(o.asked, "-f", file)
 		}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/price"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -101,7 +102,13 @@ func (run caseRun) report(t *testing.T, dir string, s *snapshot.Snapshot) report
 	if i := slices.Index(run.Args, "--since"); i >= 0 {
 		o.History, run.Args = historyOf(t, s, run.Args[i:]), run.Args[:i]
 	}
+	if i := slices.Index(run.Args, "--prices"); i >= 0 {
+		prices := pricesOf(t, filepath.Join(dir, run.Args[i+1]))
+		o.Shrink.Prices, o.Shrink.Sizes, run.Args = prices.Types, prices.Sizes, run.Args[:i]
+	}
 	switch {
+	case len(run.Args) == 1 && run.Args[0] == "plan":
+		r, err = Plan(s, PlanOptions{}, o)
 	case len(run.Args) == 2 && run.Args[0] == "placement":
 		r, err = Placement(s, run.Args[1], o)
 	case run.Args[0] == "scan":
@@ -127,6 +134,19 @@ func (run caseRun) report(t *testing.T, dir string, s *snapshot.Snapshot) report
 		t.Fatal(err)
 	}
 	return r
+}
+
+func pricesOf(t *testing.T, file string) price.Metrics {
+	t.Helper()
+	data, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	prices, err := price.ReadCatalog(string(data))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return prices
 }
 
 // historyOf reads the window of the arguments --since DURATION [--until TIME].
@@ -172,6 +192,9 @@ func (run caseRun) check(r report.Report) []string {
 		if has(code) {
 			wrong = append(wrong, "unwanted finding "+code)
 		}
+	}
+	if r.Plan != nil {
+		return append(wrong, checkText("report", r, run.Text, run.NotText)...)
 	}
 	if len(r.Findings) == 0 {
 		return append(wrong, "no finding at all")

@@ -17,7 +17,7 @@ import (
 const (
 	// Tiers of the simulation of a node or a pool.
 	tierFrees     check.Tier = iota * mostCandidates // a blocker whose fix frees nodes, as far as is known
-	tierShrinks                                      // Karpenter is about to remove nodes
+	tierShrinks                                      // the autoscaler is about to remove nodes
 	tierBlocks                                       // a blocker whose fix frees nothing
 	tierRemovable                                    // no blocker is known
 	tierNeedEnds                                     // a need that a change removes
@@ -95,7 +95,7 @@ func podTiers(r check.Ranking, healthy bool) []check.Tier {
 }
 
 // nodeTiers answer: what is wrong with this node, and if nothing is, will its autoscaler remove it? With supposed settings, the
-// question is what a restart of the kubelet would do. v is nil unless the node is Karpenter's.
+// question is what a restart of the kubelet would do. v is nil unless an autoscaler manages the node.
 func nodeTiers(r check.Ranking, v *report.NodeVerdict, supposed bool) []check.Tier {
 	draining := slices.ContainsFunc(r.Findings, cordoned) && check.HasTrait(r.Findings, report.BlocksEviction)
 	drifted, calm := scaledown.Drifted(r.Findings), r.Findings[0].Severity == report.Info

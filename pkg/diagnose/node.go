@@ -10,6 +10,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/nodes"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -56,7 +57,10 @@ func Node(s *snapshot.Snapshot, name string, o Options) (report.Report, error) {
 	var gaps []report.Gap
 	q.Describe = func(findings []report.Finding, lead int, d *check.Draft) {
 		describeNode(n, findings, lead, d)
-		removal.karpenter.FoldBlockers(removal.NodeNamed(name), findings, lead, d)
+		if verdict() != nil {
+			scaledown.FoldBlockers(removal.blockers(name, findings), findings, lead, d)
+			removal.withholdFutileFix(name, findings, d)
+		}
 		placed = managers.Of(n).Placement(n.Pods)
 		gaps = n.Gaps.List() // what the rules of its pods lack is no gap of this report
 		if !supposed && showsPods(findings[lead]) {

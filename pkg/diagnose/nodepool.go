@@ -13,8 +13,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/autoscaler"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
@@ -96,12 +96,20 @@ func poolReport(s *snapshot.Snapshot, kind report.Kind, name string, o Options, 
 func (r *Removal) poolQuestion(s *snapshot.Snapshot, kind report.Kind, name string, pool PoolResult, gaps *gap.Log) check.Question {
 	about := report.Subject{Kind: "NodePool", Name: name}
 	byKarpenter := slices.Contains(r.NodePools(), name)
+	title := "node group " + name
+	if byKarpenter {
+		title = "NodePool " + name
+	}
 	q := check.Question{
 		Run:     func() []report.Finding { return pool.Findings },
 		Combine: []func([]report.Finding) []report.Finding{entitleRemoval(byKarpenter)},
 		Try: func(findings []report.Finding, i int) {
+			if !byKarpenter && findings[i].Subject.Kind == "Node" {
+				r.tryForGroup(&findings[i])
+				return
+			}
 			var complete effect
-			if asksSize(findings, kind, pool) {
+			if byKarpenter && asksSize(findings, kind, pool) {
 				complete = r.poolEffect
 			}
 			r.verify(about, &findings[i], true, complete)
@@ -118,8 +126,11 @@ func (r *Removal) poolQuestion(s *snapshot.Snapshot, kind report.Kind, name stri
 			if pool.Now.Text != "" && !listed && d.Code.Role() != report.RoleHealthy {
 				d.Figures = append(report.Figures(d.Figures).Top(report.MaxFigures-1), pool.Now)
 			}
+			if node := d.Subject; !byKarpenter && node.Kind == "Node" {
+				r.withholdFutileFix(node.Name, r.Node(node.Name), d)
+			}
 			if pool.Summary != nil {
-				karpenter.DescribePool(name, pool.Summary, findings, lead, d)
+				scaledown.DescribePool(title, pool.Summary, findings, lead, d)
 			}
 			if byKarpenter && d.Code.Has(report.PoolWide) {
 				d.Status = eventStatus(s, "NodePool", name)

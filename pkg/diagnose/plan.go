@@ -9,6 +9,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/plan"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -35,8 +36,20 @@ func Plan(s *snapshot.Snapshot, p PlanOptions, o Options) (report.Report, error)
 	default:
 		return report.Report{}, errors.New("the cluster has no Karpenter NodePool and no Cluster Autoscaler node group")
 	}
-	for _, name := range p.NodePools {
-		if !slices.Contains(pools, name) {
+	asked := p.NodePools
+	p.NodePools = nil
+	for _, name := range asked {
+		if slices.Contains(pools, name) {
+			p.NodePools = append(p.NodePools, name)
+			continue
+		}
+		before := len(p.NodePools)
+		for _, g := range scaledown.GroupsNamed(c.Cluster, name) {
+			if simulated := scaledown.GroupsOf(c.Cluster).Of(g); simulated != nil {
+				p.NodePools = append(p.NodePools, simulated.Name)
+			}
+		}
+		if len(p.NodePools) == before {
 			return report.Report{}, &facts.NotFoundError{What: "nodepools.karpenter.sh", Name: name, In: "what was read", Known: pools}
 		}
 	}
@@ -51,7 +64,7 @@ func Plan(s *snapshot.Snapshot, p PlanOptions, o Options) (report.Report, error)
 	return report.Report{
 		APIVersion: report.APIVersion,
 		Kind:       report.PlanReport,
-		Metadata:   report.Metadata{Name: strings.Join(p.NodePools, ",")},
+		Metadata:   report.Metadata{Name: strings.Join(asked, ",")},
 		ObservedAt: metav1.NewTime(moment(s, o)),
 		Versions:   versions,
 		Findings:   []report.Finding{},

@@ -64,7 +64,7 @@ func (r *Removal) Node(name string) []report.Finding {
 		return r.karpenter.Conclude(n, found)
 	}
 	if a := r.autoscaler.NodeOf(n); a != nil {
-		return append(found, a.Verdict(found)...)
+		return a.Conclude(found)
 	}
 	return found
 }
@@ -89,31 +89,22 @@ func (r *Removal) NodePool(name string) (result PoolResult, ok bool) {
 func (r *Removal) Budgets(name string) (result PoolResult, ok bool) { return r.karpenter.Budgets(name) }
 
 // NodeGroup applies the rules to a node group of the Cluster Autoscaler and its nodes.
-// ok is false where its status has no such group.
+// The name is that in its status, or in the label of the nodes. ok is false where there is no such group.
 func (r *Removal) NodeGroup(name string) (result PoolResult, ok bool) {
-	g, ok := r.GroupNamed(name)
-	if !ok {
+	groups := scaledown.GroupsNamed(r.Cluster, name)
+	if len(groups) == 0 {
 		return PoolResult{}, false
 	}
-	return PoolResult{Findings: append(r.autoscaler.Bounds(*g), r.autoscaler.Members(g, r.findInGroup)...)}, true
-}
-
-// findInGroup adds the verdict on a node only if its removal is overdue: the group's bounds stand for the nodes that can be removed.
-func (r *Removal) findInGroup(n *scaledown.Node) []report.Finding {
-	found := r.find(n)
-	if a := r.autoscaler.NodeOf(n); a != nil {
-		found = append(found, slices.DeleteFunc(a.Verdict(found), func(f report.Finding) bool { return f.Code == report.ProbablyRemovable })...)
-	}
-	return found
+	return r.autoscaler.NodeGroup(name, groups, func(n *scaledown.Node) []report.Finding { return r.autoscaler.NodeOf(n).Conclude(r.find(n)) }), true
 }
 
 // GroupBudgets reports what limits the removal of a group's nodes: the Cluster Autoscaler has no budgets.
 func (r *Removal) GroupBudgets(name string) (result PoolResult, ok bool) {
-	g, ok := r.GroupNamed(name)
-	if !ok {
+	groups := scaledown.GroupsNamed(r.Cluster, name)
+	if len(groups) == 0 {
 		return PoolResult{}, false
 	}
-	return PoolResult{Findings: r.autoscaler.Bounds(*g)}, true
+	return PoolResult{Findings: r.autoscaler.Bounds(groups)}, true
 }
 
 // Restarts reports whether Karpenter is rebooting the node's instance, so that the node cannot be ready.

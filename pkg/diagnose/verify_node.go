@@ -8,6 +8,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -25,12 +26,32 @@ func frees(f report.Finding) bool {
 	return c != nil && len(c.Frees) > 0
 }
 
-// verdictOf is nil unless the node is Karpenter's.
+// verdictOf is nil unless an autoscaler manages the node.
 func (r *Removal) verdictOf(name string, found []report.Finding) *report.NodeVerdict {
-	if n := r.NodeNamed(name); n != nil {
-		return r.karpenter.Summary(n, found)
+	n := r.NodeNamed(name)
+	if n == nil {
+		return nil
 	}
-	return nil
+	if a := r.autoscaler.NodeOf(n); a != nil {
+		return a.Summary(found)
+	}
+	return r.karpenter.Summary(n, found)
+}
+
+// blockers names what blocks a node that has a verdict.
+func (r *Removal) blockers(name string, found []report.Finding) []scaledown.Cause {
+	n := r.NodeNamed(name)
+	if a := r.autoscaler.NodeOf(n); a != nil {
+		return a.Blockers(found)
+	}
+	return r.karpenter.Blockers(n, found)
+}
+
+// withholdFutileFix keeps a fix that does not free a node of a node group out of the answer. That of a cordoned node is for its drain.
+func (r *Removal) withholdFutileFix(name string, found []report.Finding, d *check.Draft) {
+	if v := r.verdictOf(name, found); v != nil && r.NodeNamed(name).NotKarpenters() && v.Verdict != report.FateLeaving && !r.NodeNamed(name).State.Node.Spec.Unschedulable {
+		autoscaler.WithholdFutileFix(*v, r.blockers(name, found), d)
+	}
 }
 
 // nodeEffect says what becomes of the node after a fix for f.
@@ -40,12 +61,15 @@ func (r *Removal) nodeEffect(after *Removal, name string, f report.Finding, foun
 		return
 	}
 	open := v.Verdict != report.FateBlocked
+	inGroup := r.NodeNamed(name).NotKarpenters()
 	switch {
+	case v.Verdict == report.FateDeleted && inGroup:
+		out.Detail = "Cluster Autoscaler then removes node " + name
 	case v.Verdict == report.FateDeleted:
 		out.Detail = "Karpenter then deletes the node"
 	case v.Verdict == report.FateReplaced:
 		out.Detail = "Karpenter then replaces the node with " + v.Replacement
-	case open && after.removes(name) && !(f.Code.Has(report.Need) && r.removes(name)):
+	case open && !inGroup && after.removes(name) && !(f.Code.Has(report.Need) && r.removes(name)):
 		out.Detail = "Karpenter then consolidates the node along with others"
 	case scaledown.Drifted(found):
 		return
@@ -112,7 +136,7 @@ func (r *Removal) joined(about report.Subject, found []report.Finding, lead int,
 		if len(parts) == before {
 			return all, false
 		}
-		for _, cause := range in.karpenter.Blockers(in.NodeNamed(about.Name), found) {
+		for _, cause := range in.blockers(about.Name, found) {
 			if !slices.Contains(names, cause.Name) {
 				names = append(names, cause.Name)
 			}

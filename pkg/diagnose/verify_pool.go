@@ -50,3 +50,18 @@ func (r *Removal) poolEffect(after *Removal, out *report.Check) {
 	}
 	out.Detail += "."
 }
+
+// tryForGroup gives a finding of a node group the fixes that the report of its node has, which lift all of that node's blockers.
+func (r *Removal) tryForGroup(f *report.Finding) {
+	found := r.Node(f.Subject.Name)
+	check.Order(found)
+	i := slices.IndexFunc(found, func(own report.Finding) bool { return scaledown.Persists(*f, own) })
+	if i < 0 {
+		return
+	}
+	r.tryForNode(f.Subject, r.verdictOf(f.Subject.Name, found), found, i)
+	f.Remedies = found[i].Remedies
+	if c := check.ShownCheck(*f); c != nil && len(c.Remaining) > 0 {
+		c.Reason = scaledown.ReasonFreesNothing
+	}
+}

@@ -17,6 +17,17 @@ import (
 // The first questions get them, so a command about one node or NodePool checks its own fixes.
 const maxVariants = 8
 
+// variantObjects is how many pods and nodes all variants of a cluster without Karpenter may have together. Its variants are cheap,
+// because no replacement is simulated.
+const variantObjects = 50_000
+
+func (r *Removal) variantLimit() int {
+	if len(r.Karpenter.Pools) > 0 || !r.Autoscaler().Runs() {
+		return maxVariants
+	}
+	return max(maxVariants, variantObjects/(1+len(r.Pods)+len(r.Nodes)))
+}
+
 var errTooManyFixes = errors.New("too many fixes")
 
 // variant is the cluster after the edits. Many nodes have the same fix, which is simulated once.
@@ -25,7 +36,7 @@ func (r *Removal) variant(edits []change.Edit) (*Removal, error) {
 	if after := r.variants[string(key)]; after != nil || err != nil {
 		return after, err
 	}
-	if len(r.variants) >= maxVariants {
+	if len(r.variants) >= r.variantLimit() {
 		return nil, errTooManyFixes
 	}
 	cluster, err := r.After(edits)
@@ -76,7 +87,7 @@ func (r *Removal) simulate(about report.Subject, f report.Finding, edits []chang
 	switch {
 	case errors.Is(err, errTooManyFixes):
 		return &report.Check{Outcome: report.NotChecked, Reason: scaledown.ReasonTooManyFixes,
-			Detail: fmt.Sprintf("One command checks its first %d fixes. To check this one, run: %s", maxVariants, change.Plugin("explain", strings.ToLower(about.Kind), about.Name))}
+			Detail: fmt.Sprintf("One command checks its first %d fixes. To check this one, run: %s", r.variantLimit(), change.Plugin("explain", strings.ToLower(about.Kind), about.Name))}
 	case err != nil:
 		return &report.Check{Outcome: report.NotChecked, Reason: "EditDoesNotApply", Detail: "The change does not apply to the collected objects: " + check.Clip(err.Error()) + "."}
 	}

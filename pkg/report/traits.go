@@ -49,7 +49,7 @@ const (
 
 	// Blocker causes keep an autoscaler from removing a node.
 	Blocker
-	// Need blockers say that the node's pods have no other place, or none that is cheaper.
+	// Need blockers say that the node's pods have no other place or none that is cheaper, or that the autoscaler requires its capacity.
 	Need
 	// Liftable blockers end with a change or with time. They do not lead for a node that is needed regardless.
 	Liftable

@@ -16,6 +16,7 @@ type Reason string
 // Reasons, in the order of the rules that give them (simulator/drainability/rules/rules.go:Default).
 const (
 	ControllerNotFound Reason = "ControllerNotFound"
+	MinReplicasReached Reason = "MinReplicasReached"
 	OnCompletion       Reason = "OnCompletion" // it asked to be left to run to its end
 	NotReplicated      Reason = "NotReplicated"
 	UnmovableSystemPod Reason = "UnmovableKubeSystemPod"
@@ -30,6 +31,10 @@ type Objects struct {
 	PDBs func(*corev1.Pod) []*policyv1.PodDisruptionBudget
 	// HasReplicaSet and HasDaemonSet tell whether the pod's controller is there.
 	HasReplicaSet, HasDaemonSet func(namespace, name string) bool
+	// HasStatefulSet and HasJob do the same for these kinds.
+	HasStatefulSet, HasJob func(namespace, name string) bool
+	// Replicas is spec.replicas of a ReplicaSet.
+	Replicas func(namespace, name string) (replicas int32, ok bool)
 }
 
 // Blocker is a rule that keeps a pod on its node.
@@ -55,13 +60,17 @@ func Holds(pod *corev1.Pod, s Settings, o Objects, now time.Time) []Blocker {
 	var out []Blocker
 	controller := metav1.GetControllerOf(pod)
 	daemon := IsDaemonSet(pod)
-	if s.SkipCustomControllers && controller != nil && missing(controller, pod.Namespace, o) {
+	switch {
+	case !s.SkipCustomControllers || controller == nil:
+	case missing(controller, pod.Namespace, o):
 		out = append(out, Blocker{Reason: ControllerNotFound, Flag: FlagSkipCustomControllers})
+	case tooFewReplicas(controller, pod.Namespace, s, o):
+		out = append(out, Blocker{Reason: MinReplicasReached, Flag: FlagMinReplicaCount})
 	}
 	if daemon || pod.Annotations[SafeToEvict] == "true" || isTerminal(pod) {
 		return out
 	}
-	if pod.Annotations[SafeToEvict] == "on-completion" && (s.Version.Minor == 0 || s.Version.Minor >= onCompletionSince) {
+	if runsToCompletion(pod, s) {
 		return append(out, Blocker{Reason: OnCompletion}) // no later rule is asked
 	}
 	// That the controller is gone says the same of the pod, and more.
@@ -75,7 +84,7 @@ func Holds(pod *corev1.Pod, s Settings, o Objects, now time.Time) []Blocker {
 	}
 	if s.SkipSystemPods && pod.Namespace == metav1.NamespaceSystem && o.PDBs != nil && len(o.PDBs(pod)) == 0 {
 		b := Blocker{Reason: UnmovableSystemPod, Flag: FlagSkipSystemPods}
-		if s.SystemPodTimeout > 0 && !pod.CreationTimestamp.IsZero() {
+		if _, set := s.Set[FlagSystemPodTimeout]; (set || s.SystemPodTimeout > 0) && !pod.CreationTimestamp.IsZero() {
 			b.Until = pod.CreationTimestamp.Add(s.SystemPodTimeout).UTC()
 			b.Over = now.After(b.Until)
 		}
@@ -89,7 +98,7 @@ func Holds(pod *corev1.Pod, s Settings, o Objects, now time.Time) []Blocker {
 		out = append(out, Blocker{Reason: NotSafeToEvict})
 	}
 	if s.SkipLocalStorage {
-		if volumes := localVolumes(pod); len(volumes) > 0 {
+		if volumes := localVolumes(pod, s.Version); len(volumes) > 0 {
 			out = append(out, Blocker{Reason: LocalStorage, Flag: FlagSkipLocalStorage, Volumes: volumes})
 		}
 	}
@@ -108,6 +117,9 @@ func Holds(pod *corev1.Pod, s Settings, o Objects, now time.Time) []Blocker {
 var knownControllers = []string{"ReplicationController", "Job", "ReplicaSet", "StatefulSet"}
 
 func missing(controller *metav1.OwnerReference, namespace string, o Objects) bool {
+	if controller.Kind == "Job" && strings.HasPrefix(controller.APIVersion, "batch/") && o.HasJob != nil {
+		return !o.HasJob(namespace, controller.Name)
+	}
 	if !strings.HasPrefix(controller.APIVersion, "apps/") {
 		return false
 	}
@@ -116,8 +128,29 @@ func missing(controller *metav1.OwnerReference, namespace string, o Objects) boo
 		return !o.HasReplicaSet(namespace, controller.Name)
 	case controller.Kind == "DaemonSet" && o.HasDaemonSet != nil:
 		return !o.HasDaemonSet(namespace, controller.Name)
+	case controller.Kind == "StatefulSet" && o.HasStatefulSet != nil:
+		return !o.HasStatefulSet(namespace, controller.Name)
 	}
 	return false
+}
+
+func tooFewReplicas(controller *metav1.OwnerReference, namespace string, s Settings, o Objects) bool {
+	if s.MinReplicaCount <= 0 || controller.Kind != "ReplicaSet" || o.Replicas == nil {
+		return false
+	}
+	replicas, known := o.Replicas(namespace, controller.Name)
+	return known && int64(replicas) < s.MinReplicaCount
+}
+
+func runsToCompletion(pod *corev1.Pod, s Settings) bool {
+	return pod.Annotations[SafeToEvict] == "on-completion" && s.Version.since(onCompletionSince, nil)
+}
+
+// NeedsPlace reports whether the pod has to fit on another node before its own is removed (simulator/drain.go). A terminating pod
+// does until its grace period is over.
+func NeedsPlace(pod *corev1.Pod, s Settings, now time.Time) bool {
+	endsWithNode := IsMirror(pod) || IsDaemonSet(pod) || runsToCompletion(pod, s)
+	return !endsWithNode && !isTerminal(pod) && !longTerminating(pod, now) && !IsExpendable(pod, s)
 }
 
 // IsMirror reports whether the pod mirrors one that the kubelet runs by itself.
@@ -162,8 +195,11 @@ func longTerminating(pod *corev1.Pod, now time.Time) bool {
 
 // localVolumes are hostPath volumes and emptyDirs on disk that the pod's annotation does not except by name. Names in the annotation
 // stand between commas, and a blank is part of the name.
-func localVolumes(pod *corev1.Pod) []corev1.Volume {
-	except := strings.Split(pod.Annotations[SafeLocalVolumes], ",")
+func localVolumes(pod *corev1.Pod, version Version) []corev1.Volume {
+	var except []string
+	if version.HasSafeLocalVolumes() {
+		except = strings.Split(pod.Annotations[SafeLocalVolumes], ",")
+	}
 	var out []corev1.Volume
 	for _, v := range pod.Spec.Volumes {
 		local := v.HostPath != nil || v.EmptyDir != nil && v.EmptyDir.Medium != corev1.StorageMediumMemory

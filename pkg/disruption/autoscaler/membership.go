@@ -130,3 +130,8 @@ func isUUID(s string) bool {
 	}
 	return !slices.ContainsFunc(parts, func(p string) bool { return !isWord(p) })
 }
+
+// InPool reports whether the node's provider labels it as a member of the node pool with this name.
+func InPool(node *corev1.Node, name string) bool {
+	return name != "" && slices.ContainsFunc(poolLabels, func(label string) bool { return node.Labels[label] == name })
+}

@@ -61,6 +61,13 @@ func Unready(node *corev1.Node) string {
 	if !found {
 		return "it has no Ready condition"
 	}
+	for _, t := range node.Spec.Taints {
+		ofCondition := t.Key == corev1.TaintNodeNotReady || t.Key == corev1.TaintNodeDiskPressure || t.Key == corev1.TaintNodeNetworkUnavailable
+		ofStartup := strings.HasPrefix(t.Key, "startup-taint.cluster-autoscaler.kubernetes.io/") || strings.HasPrefix(t.Key, "ignore-taint.cluster-autoscaler.kubernetes.io/")
+		if ofCondition || ofStartup {
+			return "it has the taint " + t.Key
+		}
+	}
 	return ""
 }
 

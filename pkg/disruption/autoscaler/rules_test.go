@@ -140,7 +140,7 @@ func TestUtilization(t *testing.T) {
 		{"memory decides", nodeOf("4", "16Gi"), Defaults(Version{Minor: 36}), []*corev1.Pod{asking(cpu("1")), asking(corev1.ResourceList{corev1.ResourceMemory: resource.MustParse("6Gi")})}, "memory 0.375", false},
 		{"finished pods do not count", nodeOf("4", "16Gi"), Defaults(Version{Minor: 36}), []*corev1.Pod{asking(cpu("1")), asking(cpu("3"), func(p *corev1.Pod) { p.Status.Phase = corev1.PodSucceeded })}, "cpu 0.25", false},
 		{"DaemonSets count", nodeOf("4", "16Gi"), Defaults(Version{Minor: 36}), []*corev1.Pod{asking(cpu("1")), asking(cpu("2"), ofDaemonSet)}, "cpu 0.75", true},
-		{"or are taken off both sides", nodeOf("4", "16Gi"), ignoring, []*corev1.Pod{asking(cpu("1")), asking(cpu("2"), ofDaemonSet)}, "cpu 0.5", true},
+		{"or are taken off both sides", nodeOf("4", "16Gi"), ignoring, []*corev1.Pod{asking(cpu("1")), asking(cpu("2"), ofDaemonSet)}, "cpu 0.5", false},
 		{"which may leave nothing", nodeOf("4", "16Gi"), ignoring, []*corev1.Pod{asking(cpu("1")), asking(cpu("4"), ofDaemonSet)}, fmt.Sprintf("cpu %g", math.MaxFloat64), true},
 		{"a GPU alone counts", gpu, Defaults(Version{Minor: 36}), []*corev1.Pod{asking(cpu("4")), asking(corev1.ResourceList{gpuResources[0]: resource.MustParse("1")})}, "nvidia.com/gpu 0.25", false},
 		{"a GPU without the provider's label", amd, Defaults(Version{Minor: 36}), []*corev1.Pod{asking(cpu("1")), asking(corev1.ResourceList{"amd.com/gpu": resource.MustParse("2")})}, "amd.com/gpu 1", true},
@@ -230,5 +230,44 @@ func TestNames(t *testing.T) {
 	}
 	if i, ok := IsController(map[string]string{"app.kubernetes.io/name": "aws-cluster-autoscaler"}, []corev1.Container{{Name: "c", Image: "mirror/ca"}}); !ok || i != 0 {
 		t.Error("the chart's label is not known")
+	}
+}
+
+func TestChangesWithBackports(t *testing.T) {
+	for v, want := range map[Version][2]bool{
+		{}:                         {true, true},
+		{Minor: 26, Patch: 2}:      {false, false},
+		{Minor: 26, Patch: 3}:      {true, false},
+		{Minor: 32, Guessed: true}: {true, false},
+		{Minor: 34, Patch: 2}:      {true, false},
+		{Minor: 34, Patch: 3}:      {true, true},
+		{Minor: 34, Guessed: true}: {true, true},
+		{Minor: 35}:                {true, true},
+	} {
+		if got := [2]bool{v.HasSafeLocalVolumes(), v.RemovesAtThreshold()}; got != want {
+			t.Errorf("%+v: safe local volumes and removal at the threshold are %v, want %v", v, got, want)
+		}
+	}
+}
+
+func TestMissingJobOrStatefulSet(t *testing.T) {
+	none := func(string, string) bool { return false }
+	for owner, want := range map[[2]string]bool{{"batch/v1", "Job"}: true, {"apps/v1", "StatefulSet"}: true, {"batch.example.com/v1", "Job"}: false} {
+		pod := &corev1.Pod{}
+		pod.OwnerReferences = []metav1.OwnerReference{{APIVersion: owner[0], Kind: owner[1], Name: "x", Controller: new(true)}}
+		held := Holds(pod, Defaults(Version{}), Objects{HasJob: none, HasStatefulSet: none}, now)
+		if got := len(held) == 1 && held[0].Reason == ControllerNotFound; got != want {
+			t.Errorf("%v: %+v", owner, held)
+		}
+	}
+}
+
+func TestUnreadyByTaint(t *testing.T) {
+	for key, want := range map[string]bool{corev1.TaintNodeNotReady: true, "startup-taint.cluster-autoscaler.kubernetes.io/cni": true, "example.com/dedicated": false} {
+		node := &corev1.Node{Spec: corev1.NodeSpec{Taints: []corev1.Taint{{Key: key}}}}
+		node.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}}
+		if why := Unready(node); (why != "") != want {
+			t.Errorf("%s: %q", key, why)
+		}
 	}
 }

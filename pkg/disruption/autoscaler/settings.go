@@ -29,6 +29,10 @@ const (
 	FlagDelayTypeLocal        = "scale-down-delay-type-local"
 	FlagScaleDownParallelism  = "max-scale-down-parallelism"
 	FlagDrainParallelism      = "max-drain-parallelism"
+	FlagMinReplicaCount       = "min-replica-count"
+	FlagCoresTotal            = "cores-total"
+	FlagMemoryTotal           = "memory-total"
+	FlagDRA                   = "enable-dynamic-resource-allocation"
 )
 
 // systemPodTimeoutSince is the minor version since which a system pod holds its node only for a time.
@@ -45,7 +49,8 @@ type Settings struct {
 	Utilization, GPUUtilization                        float64
 	IgnoreDaemonSets, IgnoreMirrorPods                 bool
 	SkipSystemPods                                     bool
-	// SystemPodTimeout is how long after its creation a system pod without a budget holds its node; 0 for ever, as before 1.33.
+	// SystemPodTimeout is how long after its creation a system pod without a budget holds its node; 0 is forever, as before 1.33,
+	// unless the flag sets it.
 	SystemPodTimeout                        time.Duration
 	SkipLocalStorage, SkipCustomControllers bool
 	// ExpendablePriority: pods of a lower priority count for nothing.
@@ -56,6 +61,12 @@ type Settings struct {
 	// ScaleDownParallelism nodes go at once, DrainParallelism of them with pods that have to be evicted.
 	ScaleDownParallelism, DrainParallelism int64
 
+	// MinReplicaCount is the least number of replicas of a ReplicaSet whose pods are evicted.
+	MinReplicaCount int64
+	// MinCores and MinMemoryGiB are the least capacity of all nodes together.
+	MinCores, MinMemoryGiB int64
+	// DRA: on a node with ResourceSlices only its devices count for utilization.
+	DRA bool
 	// Version is the autoscaler's own, by which the defaults are.
 	Version Version
 	// Set are the flags that the command line has, by name, with their text.
@@ -73,7 +84,7 @@ func Defaults(v Version) Settings {
 		Utilization: 0.5, GPUUtilization: 0.5,
 		SkipSystemPods: true, SkipLocalStorage: true, SkipCustomControllers: true,
 		ExpendablePriority: -10, MaxUnreadyPercentage: 45, OKUnreadyCount: 3,
-		ScaleDownParallelism: 10, DrainParallelism: 1,
+		ScaleDownParallelism: 10, DrainParallelism: 1, DRA: v.since(35, nil),
 		Version: v,
 		Set:     map[string]string{},
 	}
@@ -135,6 +146,8 @@ func (s *Settings) boolean(name string) *bool {
 		return &s.SkipCustomControllers
 	case FlagDelayTypeLocal:
 		return &s.DelayTypeLocal
+	case FlagDRA:
+		return &s.DRA
 	}
 	return nil
 }
@@ -170,7 +183,20 @@ func (s *Settings) setter(name string) func(string) error {
 	}
 	number := func(text string) (float64, error) { return strconv.ParseFloat(text, 64) }
 	integer := func(text string) (int64, error) { return strconv.ParseInt(text, 0, 64) }
+	minimum := func(text string) (int64, error) { // of MIN:MAX
+		least, _, ok := strings.Cut(text, ":")
+		if !ok {
+			return 0, strconv.ErrSyntax
+		}
+		return strconv.ParseInt(least, 10, 32)
+	}
 	switch name {
+	case FlagCoresTotal:
+		return func(text string) error { return parse(&s.MinCores, text, minimum) }
+	case FlagMemoryTotal:
+		return func(text string) error { return parse(&s.MinMemoryGiB, text, minimum) }
+	case FlagMinReplicaCount:
+		return func(text string) error { return parse(&s.MinReplicaCount, text, integer) }
 	case FlagUtilization:
 		return func(text string) error { return parse(&s.Utilization, text, number) }
 	case FlagGPUUtilization:

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -22,6 +23,8 @@ type Utilization struct {
 	Parts         []Part
 	// GPULabel is the label by which the node counts as a GPU node, "" where it does not, or by its allocatable GPUs alone.
 	GPULabel string
+	// GoesAtThreshold: only a ratio above the threshold keeps the node.
+	GoesAtThreshold bool
 }
 
 // Part is the share of one resource, in thousandths of its unit.
@@ -37,10 +40,45 @@ type Part struct {
 }
 
 // Stays reports whether the node is used too much to be removed.
-func (u Utilization) Stays() bool { return u.Ratio >= u.Threshold }
+func (u Utilization) Stays() bool {
+	return u.Ratio > u.Threshold || u.Ratio == u.Threshold && !u.GoesAtThreshold
+}
 
-// gpuLabels are those by which cloud providers tell a GPU node (cloudprovider: GPULabel).
-var gpuLabels = []string{"cloud.google.com/gke-accelerator", "k8s.amazonaws.com/accelerator", "kubernetes.azure.com/accelerator", "accelerator"}
+// DevicePool counts the devices of one pool in a node's ResourceSlices.
+type DevicePool struct {
+	// Name is DRIVER/POOL.
+	Name             string
+	Allocated, Total int64
+}
+
+// OfDevices is the utilization of a node with ResourceSlices: that of its most allocated pool. GPUs of a device plugin take precedence.
+func (u Utilization) OfDevices(node *corev1.Node, pools []DevicePool) Utilization {
+	if _, hasGPUs := gpuResourceOf(node); hasGPUs || len(pools) == 0 {
+		return u
+	}
+	u.Parts, u.Ratio = nil, 0
+	for _, pool := range pools {
+		part := Part{Resource: corev1.ResourceName(pool.Name), Requested: pool.Allocated * 1000, Allocatable: pool.Total * 1000, Ratio: float64(pool.Allocated) / float64(max(pool.Total, 1))}
+		if u.Parts = append(u.Parts, part); part.Ratio >= u.Ratio {
+			u.Resource, u.Ratio = part.Resource, part.Ratio
+		}
+	}
+	return u
+}
+
+// gpuLabels are those by which the node's cloud provider marks a GPU node (cloudprovider: GPULabel).
+func gpuLabels(node *corev1.Node) []string {
+	const aws, azure, google = "k8s.amazonaws.com/accelerator", "kubernetes.azure.com/accelerator", "cloud.google.com/gke-accelerator"
+	switch provider, _, _ := strings.Cut(node.Spec.ProviderID, ":"); provider {
+	case "aws":
+		return []string{aws}
+	case "azure":
+		return []string{azure, "accelerator"}
+	case "gce":
+		return []string{google}
+	}
+	return []string{google, aws, azure}
+}
 
 // gpuResources are those that make a node a GPU node if it has any (utils/gpu/gpu.go: NodeHasGpu). The first that it has counts there
 // alone.
@@ -60,10 +98,10 @@ var ErrNoAllocatable = errors.New("the node's allocatable CPU or memory is absen
 
 // UtilizationOf sums the requests of the pods on a node. Pods that are finished do not count, nor those that should long be gone.
 func UtilizationOf(node *corev1.Node, pods []*corev1.Pod, s Settings, now time.Time) (Utilization, error) {
-	u := Utilization{Threshold: s.Utilization, ThresholdFlag: FlagUtilization}
+	u := Utilization{Threshold: s.Utilization, ThresholdFlag: FlagUtilization, GoesAtThreshold: s.Version.RemovesAtThreshold()}
 	resources := []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory}
 	gpu, isGPU := gpuResourceOf(node)
-	for _, label := range gpuLabels {
+	for _, label := range gpuLabels(node) {
 		if _, ok := node.Labels[label]; ok {
 			u.GPULabel, isGPU = label, true
 			break

@@ -37,6 +37,18 @@ func leadingNumber(text string) (n int, rest string, ok bool) {
 	return n, text[end:], err == nil && n <= math.MaxInt16
 }
 
+// since reports whether the version has a change that was released in a minor version, and in the given patches of earlier ones.
+func (v Version) since(minor int, backports map[int]int) bool {
+	patch, backported := backports[v.Minor]
+	return v.Minor == 0 || v.Minor >= minor || backported && (v.Guessed || v.Patch >= patch)
+}
+
+// RemovesAtThreshold reports whether a node whose utilization equals the threshold is underutilized.
+func (v Version) RemovesAtThreshold() bool { return v.since(35, map[int]int{33: 4, 34: 3}) }
+
+// HasSafeLocalVolumes reports whether the version reads the annotation [SafeLocalVolumes].
+func (v Version) HasSafeLocalVolumes() bool { return v.since(27, map[int]int{24: 2, 25: 2, 26: 3}) }
+
 // Emptied is what becomes of a node in the simulation of its removal, once its pods are off it. Where it stays, a spread over hostnames
 // counts it as a domain without pods.
 type Emptied int

@@ -121,7 +121,9 @@ func (t *trial) constraintOf(h *host, r *resident, at *rung, rules []rule) Const
 	case ByConsolidateAfter:
 		c.Until = disruption.TimerOf(h.pool.NodePool, h.node.NodeClaim, t.known.Now).Ends
 	case ByVolume:
-		c.Key = r.storage.anyOf[0].Unsatisfied(h.labels.Labels)[0]
+		if c.Key = corev1.LabelHostname; !t.autoscaler || r.storage.reaches(h) {
+			c.Key = r.storage.anyOf[0].Unsatisfied(h.labels.Labels)[0]
+		}
 	}
 	if g := rejection.group; g != nil {
 		c.Key, c.Preferred = g.key, g.preferred

@@ -175,6 +175,7 @@ type settler struct {
 	limit    int // of effort
 	before   map[*pool]Size
 	groups   []*nodeGroup
+	podRules map[*host]*podRules
 	commands []Command
 	doubts   []Doubt // of the last pass, and of provisioning
 	pending  []*corev1.Pod

@@ -1,59 +1,11 @@
 package placement
 
 import (
+	"cmp"
 	"slices"
-	"time"
 
-	corev1 "k8s.io/api/core/v1"
-
-	"github.com/noderes/kubectl-noderes/pkg/disruption"
-	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
+	policyv1 "k8s.io/api/policy/v1"
 )
-
-// NodeGroup is one of Cluster Autoscaler's. Its nodes are only deleted, never replaced.
-type NodeGroup struct {
-	Name  string
-	Nodes []string
-	// Removable is how many nodes it has above its minimum size.
-	Removable int
-	// Unhealthy: so many nodes are unready that Cluster Autoscaler has stopped.
-	Unhealthy bool
-	Settings  autoscaler.Settings
-	// Controllers finds the controllers of pods. Its PDBs are not used: those of the cluster are.
-	Controllers autoscaler.Objects
-}
-
-// Reasons for which Cluster Autoscaler does not consider a node (core/scaledown/eligibility).
-const (
-	ScaleDownOff      Why = "ScaleDownOff" // by a flag, for all nodes or for unready ones
-	ClusterUnhealthy  Why = "ClusterUnhealthy"
-	MinSizeReached    Why = "NodeGroupMinSizeReached"
-	ScaleDownDisabled Why = "ScaleDownDisabledAnnotation"
-	NotUnderutilized  Why = "NotUnderutilized"
-	// Overdue: it marked the node long ago and has not removed it, for a reason that the simulation does not have.
-	Overdue Why = "ScaleDownOverdue"
-)
-
-// SeveralPDBs holds a pod beside the autoscaler's own rules: the eviction API rejects it.
-const SeveralPDBs autoscaler.Reason = "SeveralPDBs"
-
-// GroupVerdict is why a node of a node group stays.
-type GroupVerdict struct {
-	Node  *disruption.Node
-	Group *NodeGroup
-	// Bars and Holds keep the node from being simulated. Without them, Need or Doubts say why its pods do not move.
-	Bars        []Why
-	Holds       []Hold
-	Utilization autoscaler.Utilization
-	Need        *Need
-	Doubts      []Doubt
-}
-
-// Hold is a rule that keeps a pod on its node.
-type Hold struct {
-	Pod *corev1.Pod
-	autoscaler.Blocker
-}
 
 type nodeGroup struct {
 	NodeGroup
@@ -73,7 +25,6 @@ func (s *settler) readGroups() (groups []*nodeGroup) {
 	}
 	for _, known := range s.known.Groups {
 		g := &nodeGroup{NodeGroup: known}
-		g.Controllers.PDBs = s.cluster.PDBs.Matching
 		for _, name := range g.Nodes {
 			if h := byName[name]; h != nil {
 				g.hosts = append(g.hosts, h)
@@ -90,91 +41,143 @@ func (s *Settlement) GroupVerdicts() (out []*GroupVerdict) {
 	for _, g := range s.sim.groups {
 		for _, h := range g.hosts {
 			if !h.gone {
-				v, _ := s.sim.consider(g, h, true)
-				out = append(out, v)
+				out = append(out, s.sim.explain(&g.NodeGroup, h))
 			}
 		}
 	}
 	return out
 }
 
-// scaleDown removes the unneeded nodes, those with the fewest pods first, and reports whether there were any. Their unneeded time and
+// member is a host of a node group.
+type member struct {
+	*host
+	group *nodeGroup
+}
+
+// scaleDown is one scan of the autoscaler and the removals that follow it, and reports whether there were any. The unneeded time and
 // the cooldowns are taken to elapse.
 func (s *settler) scaleDown() (removed bool) {
-	for _, g := range s.groups {
-		for _, h := range slices.SortedStableFunc(slices.Values(g.hosts), func(a, b *host) int { return len(a.residents) - len(b.residents) }) {
-			if h.gone || s.effort <= 0 {
-				continue
-			}
-			v, t := s.consider(g, h, false)
-			if s.note(v.Doubts); t == nil || !t.deletes() || len(v.Doubts) > 0 {
-				continue
-			}
-			if !beingRemoved(h) {
-				g.Removable--
-			}
-			s.carryOut(ScaleDown, t.leaving, t)
-			removed = true
+	for _, m := range s.markUnneeded() {
+		if s.effort <= 0 {
+			break
 		}
+		// The pods of the nodes before it may have landed here.
+		if v := s.applyRules(&m.group.NodeGroup, m.host); len(v.Bars)+len(v.Holds) > 0 {
+			continue
+		}
+		request := s.drainRequest(&m.group.NodeGroup, m.host)
+		request.scored = true
+		t := s.try(request)
+		if request.scored = false; !t.deletes() {
+			t = s.try(request)
+		}
+		if s.note(t.doubts); !t.deletes() || len(t.doubts) > 0 {
+			continue
+		}
+		if !beingRemoved(m.host) {
+			m.group.Removable--
+		}
+		s.carryOut(ScaleDown, t.leaving, t)
+		removed = true
 	}
 	return removed
 }
 
-// beingRemoved nodes no longer count for the size of their group.
-func beingRemoved(h *host) bool {
-	_, _, tainted := autoscaler.TaintOf(h.node.Node, autoscaler.ToBeDeletedTaint)
-	return tainted
-}
-
-// overdue allows an hour beyond the unneeded time, for cooldowns and for the drain.
-func (g *nodeGroup) overdue(h *host, now time.Time) bool {
-	return slices.ContainsFunc([]string{autoscaler.DeletionCandidateTaint, autoscaler.ToBeDeletedTaint}, func(key string) bool {
-		_, since, _ := autoscaler.TaintOf(h.node.Node, key)
-		return !since.IsZero() && now.Sub(since)-time.Hour > max(g.Settings.UnneededTime, g.Settings.UnreadyTime)
-	})
-}
-
-// considerEffort is what summing a pod's requests and applying the rules to it costs.
-const considerEffort = 40
-
-// consider applies the autoscaler's rules, and places the pods as kube-scheduler would unless one keeps the node; the trial is nil then.
-func (s *settler) consider(g *nodeGroup, h *host, explain bool) (*GroupVerdict, *trial) {
-	v := &GroupVerdict{Node: h.node, Group: &g.NodeGroup}
-	request := trialRequest{leaving: []*host{h}, scheduler: true, explain: explain}
-	var pods []*corev1.Pod
-	s.spend(considerEffort * len(h.residents))
-	for _, r := range h.residents {
-		pods = append(pods, r.pod)
-		for _, b := range autoscaler.Holds(r.pod, g.Settings, g.Controllers, s.known.Now) {
-			if !b.Over || !g.Settings.VersionKnown() { // an older autoscaler waits on
-				v.Holds = append(v.Holds, Hold{r.pod, b})
+// candidates are the hosts that the rules let go, in the autoscaler's order: empty ones, then those that it has marked before.
+func (s *settler) candidates() (out []member) {
+	for _, g := range s.groups {
+		for _, h := range g.hosts {
+			if h.gone || s.effort <= 0 {
+				continue
 			}
-		}
-		if r.reschedulable && !autoscaler.IsDaemonSet(r.pod) && !autoscaler.IsExpendable(r.pod, g.Settings) {
-			if request.pods = append(request.pods, r); len(s.cluster.PDBs.Matching(r.pod)) > 1 {
-				v.Holds = append(v.Holds, Hold{r.pod, autoscaler.Blocker{Reason: SeveralPDBs}})
+			if v := s.applyRules(&g.NodeGroup, h); len(v.Bars)+len(v.Holds) == 0 {
+				out = append(out, member{h, g})
 			}
 		}
 	}
-	var err error
-	v.Utilization, err = autoscaler.UtilizationOf(h.node.Node, pods, g.Settings, s.known.Now)
-	bar := func(why Why, applies bool) {
-		if applies && !beingRemoved(h) {
-			v.Bars = append(v.Bars, why)
+	rank := func(m member) int {
+		switch {
+		case len(s.podRules[m.host].moving) == 0:
+			return 0
+		case m.unneeded || isCandidate(m.host):
+			return 1
+		}
+		return 2
+	}
+	slices.SortStableFunc(out, func(a, b member) int { return cmp.Or(rank(a)-rank(b), len(a.residents)-len(b.residents)) })
+	return out
+}
+
+// markUnneeded finds the candidates that can all go together, as core/scaledown/planner does: each one's pods take their place, and
+// their share of a PodDisruptionBudget, before the next is tried. It leaves the pods where they were.
+func (s *settler) markUnneeded() (unneeded []member) {
+	candidates := s.candidates()
+	for _, h := range s.hosts {
+		h.unneeded = false
+	}
+	var undo []func()
+	evicted := map[*policyv1.PodDisruptionBudget]int32{}
+	arrived := map[*host][]*resident{}
+	for _, m := range candidates {
+		request := s.drainRequest(&m.group.NodeGroup, m.host)
+		request.pods = slices.Concat(request.pods, arrived[m.host])
+		var pdbs []*policyv1.PodDisruptionBudget
+		for _, r := range request.pods {
+			pdbs = append(pdbs, s.cluster.PDBs.Matching(r.pod)...)
+		}
+		if slices.ContainsFunc(pdbs, func(pdb *policyv1.PodDisruptionBudget) bool {
+			return evicted[pdb] >= max(1, pdb.Status.DisruptionsAllowed)
+		}) {
+			continue
+		}
+		t := s.try(request)
+		if s.note(t.doubts); !t.deletes() || len(t.doubts) > 0 {
+			continue
+		}
+		for _, pdb := range pdbs {
+			evicted[pdb]++
+		}
+		for _, p := range t.placed {
+			if from, to := p.on, p.at.host; from == m.host {
+				s.occupy(to, p.resident)
+				p.on, arrived[to] = to, append(arrived[to], p.resident)
+				undo = append(undo, func() { s.release(to, p.resident); p.on = from })
+			}
+		}
+		m.gone, m.unneeded, unneeded = true, true, append(unneeded, m)
+		s.updateRoom(m.host)
+		undo = append(undo, func() { m.gone = false; s.updateRoom(m.host) })
+	}
+	for _, step := range slices.Backward(undo) {
+		step()
+	}
+	return unneeded
+}
+
+// scoreEffort is how many hosts are scored for one unit of effort.
+const scoreEffort = 4
+
+// bestHost follows the two scores of kube-scheduler that decide over scale-down: it avoids the candidate taint, and then takes the
+// least allocated host.
+func (t *trial) bestHost(r *resident, at *rung, rules []rule) (best *host) {
+	cpu, memory := r.need.most.at(t.cpu), r.need.most.at(t.memory)
+	t.effort -= len(t.room) / scoreEffort
+	var highest float64
+	for i, room := range t.room {
+		if room.cpu < cpu || room.memory < memory {
+			continue
+		}
+		h := t.hosts[i]
+		score := float64(room.cpu-cpu)/float64(max(1, h.allocatable.at(t.cpu))) + float64(room.memory-memory)/float64(max(1, h.allocatable.at(t.memory)))
+		if !h.unneeded {
+			score += 2 // as much as both shares can be
+		}
+		if best != nil && score <= highest {
+			continue
+		}
+		if t.effort--; t.rejects(h, r, at, rules).kind == "" {
+			best, highest = h, score
 		}
 	}
-	bar(ScaleDownOff, !g.Settings.ScaleDownEnabled || !g.Settings.UnreadyEnabled && autoscaler.Unready(h.node.Node) != "")
-	bar(ClusterUnhealthy, g.Unhealthy)
-	bar(MinSizeReached, g.Removable <= 0)
-	bar(ScaleDownDisabled, autoscaler.ScaleDownDisabledOn(h.node.Node))
-	bar(NotUnderutilized, err != nil || v.Utilization.Stays())
-	if len(v.Bars)+len(v.Holds) == 0 && g.overdue(h, s.known.Now) {
-		v.Bars = []Why{Overdue}
-	}
-	if len(v.Bars)+len(v.Holds) > 0 {
-		return v, nil
-	}
-	t := s.try(request)
-	v.Need, v.Doubts = t.need, t.doubts
-	return v, t
+	return best
 }

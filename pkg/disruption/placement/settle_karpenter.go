@@ -13,7 +13,8 @@ import (
 // provision finishes what is under way. A node whose drain is blocked stays, and keeps consuming the budgets.
 func (s *settler) provision() {
 	command := Command{Step: Provisioning}
-	t := s.try(trialRequest{mostNew: anyNumber})
+	alone := s.autoscalerAlone()
+	t := s.try(trialRequest{mostNew: anyNumber, scheduler: alone, autoscaler: alone, scored: alone})
 	launched := map[*claim]*host{}
 	for _, c := range t.claims {
 		r := launchable(c)

@@ -54,6 +54,8 @@ type host struct {
 	usage    disruption.Usage // how it counts for the budgets of the pool
 	// closed: it takes no pods whatever they are. leaving: it goes in the current trial.
 	closed, leaving, gone, launched bool
+	// unneeded: Cluster Autoscaler has marked it as a candidate, so that kube-scheduler prefers other hosts.
+	unneeded bool
 
 	standing *standing // nil: not asked for since its pods changed
 	// held are the blockers of the node and its pods, which consolidation never moves; nil until heldKnown.
@@ -101,7 +103,7 @@ func (p *Planner) simulator() *simulator {
 		}
 	}
 	for _, pod := range p.known.Pending {
-		if disruption.IsReschedulable(pod) && len(pod.Spec.SchedulingGates) == 0 {
+		if disruption.IsReschedulable(pod) && len(pod.Spec.SchedulingGates) == 0 && !p.expendable(pod) {
 			// Karpenter leaves out a pending pod whose claims are not usable, or that claims devices.
 			r := s.addResident(pod, nil)
 			switch {
@@ -140,7 +142,7 @@ func (s *simulator) addHost(t *target) *host {
 	h.closed = n.MarkedForDeletion() || t.odd || t.ambiguous || slices.ContainsFunc(h.spare, func(amount int64) bool { return amount < 0 }) ||
 		t.initialized && (n.Node.Spec.Unschedulable || !t.rebooting && ready != "" && ready != corev1.ConditionTrue)
 	for _, pod := range n.Pods {
-		if !isTerminal(pod) {
+		if !isTerminal(pod) && !s.expendable(pod) {
 			r := s.addResident(pod, h)
 			h.residents = append(h.residents, r)
 			h.attached += r.storage.attached

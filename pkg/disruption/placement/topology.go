@@ -37,6 +37,8 @@ type group struct {
 	// trial is the one that counts is of. It has every domain, but of host names only those with pods.
 	trial  int
 	counts map[string]int
+	// allHosts: counts has the host names without pods too.
+	allHosts bool
 }
 
 func (s *simulator) affinityGroup(pod *corev1.Pod, kind ConstraintKind, term corev1.PodAffinityTerm) *group {
@@ -150,7 +152,7 @@ func (t *trial) count(g *group) {
 		g.counts = map[string]int{}
 	}
 	clear(g.counts)
-	if g.key != corev1.LabelHostname {
+	if g.allHosts = t.autoscaler && g.kind == BySpread; g.key != corev1.LabelHostname || g.allHosts {
 		t.listDomains(g)
 	}
 	counted := g.owners
@@ -186,6 +188,9 @@ func (t *trial) listDomains(g *group) {
 	for domain, hosts := range t.hostsBy(g.key) {
 		t.spend(countEffort)
 		if _, listed := g.counts[domain]; !listed && slices.ContainsFunc(hosts, func(h *host) bool {
+			if t.autoscaler && h.leaving && !t.countsEmptied(g) {
+				return false
+			}
 			// For kube-scheduler a node that is drained is still a domain.
 			return !h.gone && h.node.Node != nil && (t.scheduler || !h.leaving && !h.node.MarkedForDeletion()) && g.admits(h)
 		}) {
@@ -261,7 +266,7 @@ func (g *group) ruleFor(r *resident, own requirement.Values) rule {
 
 // least is the count that the skew is measured from. Karpenter can always launch another host.
 func (g *group) least(own requirement.Values) int {
-	if g.key == corev1.LabelHostname {
+	if g.key == corev1.LabelHostname && !g.allHosts {
 		return 0
 	}
 	least, domains := math.MaxInt32, 0

@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/internal/requirement"
 )
 
@@ -13,6 +14,11 @@ type trialRequest struct {
 	pods    []*resident
 	// scheduler: kube-scheduler places them, by required constraints alone, and no node is launched.
 	scheduler bool
+	// autoscaler: the trial is Cluster Autoscaler's, which runs all of kube-scheduler's filters. emptied is what it does with a leaving host.
+	autoscaler bool
+	emptied    autoscaler.Emptied
+	// scored puts each pod on the host that kube-scheduler prefers, instead of the first that fits.
+	scored bool
 	// protect keeps the pods off hosts inside their consolidateAfter.
 	protect bool
 	// mostNew is how many new nodes are of interest: the trial stops at one more.
@@ -73,7 +79,9 @@ func (s *simulator) try(request trialRequest) *trial {
 	queue := slices.Clone(request.pods)
 	for _, r := range request.pods {
 		for _, why := range s.doubtsOf(r, t.scheduler) {
-			t.doubts = addDoubt(t.doubts, r.pod, why)
+			if modelled := why == DoubtVolume && t.autoscaler && !r.storage.unresolved; !modelled {
+				t.doubts = addDoubt(t.doubts, r.pod, why)
+			}
 		}
 	}
 	for _, r := range s.waiting {
@@ -190,6 +198,9 @@ func (t *trial) schedule(r *resident) bool {
 }
 
 func (t *trial) firstHost(r *resident, at *rung, rules []rule) *host {
+	if t.scored {
+		return t.bestHost(r, at, rules)
+	}
 	cpu, memory := r.need.most.at(t.cpu), r.need.most.at(t.memory)
 	t.effort -= len(t.room) / scansAnEffort
 	for i, room := range t.room {
@@ -227,7 +238,7 @@ func (t *trial) rejects(h *host, r *resident, at *rung, rules []rule) rejection 
 	if i := h.spare.lacks(r.need.most); i >= 0 {
 		return rejection{kind: ByResources, resource: i}
 	}
-	if r.storage.anyOf != nil && !satisfiesAny(h.labels.Labels, r.storage.anyOf) {
+	if r.storage.anyOf != nil && !satisfiesAny(h.labels.Labels, r.storage.anyOf) || t.autoscaler && !r.storage.reaches(h) {
 		return rejection{kind: ByVolume}
 	}
 	if conflict(r.ports, h.taken, true) != nil {

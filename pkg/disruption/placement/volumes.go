@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/component-helpers/scheduling/corev1/nodeaffinity"
 
 	"github.com/noderes/kubectl-noderes/pkg/disruption/internal/requirement"
 )
@@ -69,6 +70,9 @@ type storage struct {
 	anyOf    []requirement.Set // nil: nothing
 	attached int
 	unknown  bool // a volume is not bound, was not read, or is local to its node
+	// local are the node affinities of the volumes that are unknown only to Karpenter. unresolved: there are other unknown ones.
+	local      []*nodeaffinity.NodeSelector
+	unresolved bool
 }
 
 // mostAlternatives bounds the product of the node selector terms of a pod's volumes.
@@ -83,7 +87,7 @@ func (v *volumes) storageOf(pod *corev1.Pod) (s storage) {
 		}
 		bound := v.boundTo(pod, volume)
 		if bound == nil {
-			s.unknown = true
+			s.unknown, s.unresolved = true, true
 			continue
 		}
 		if bound.Spec.NodeAffinity == nil || bound.Spec.NodeAffinity.Required == nil {
@@ -93,6 +97,11 @@ func (v *volumes) storageOf(pod *corev1.Pod) (s storage) {
 		terms, ok := volumeTerms(bound)
 		if !ok || len(terms)*max(1, len(s.anyOf)) > mostAlternatives {
 			s.unknown = true
+			if selector, err := nodeaffinity.NewNodeSelector(bound.Spec.NodeAffinity.Required); err == nil {
+				s.local = append(s.local, selector)
+			} else {
+				s.unresolved = true
+			}
 			continue
 		}
 		if s.anyOf == nil {
@@ -107,6 +116,11 @@ func (v *volumes) storageOf(pod *corev1.Pod) (s storage) {
 		s.anyOf = product
 	}
 	return s
+}
+
+// reaches reports whether the host can mount every local volume.
+func (s *storage) reaches(h *host) bool {
+	return !slices.ContainsFunc(s.local, func(selector *nodeaffinity.NodeSelector) bool { return !selector.Match(h.labels) })
 }
 
 func (v *volumes) boundTo(pod *corev1.Pod, volume *corev1.Volume) *corev1.PersistentVolume {

@@ -41,7 +41,7 @@ func (x *fixer) liftingInGroup(v *placement.GroupVerdict) (fixes []*fix, ok bool
 
 func (x *fixer) helpingInGroup(v *placement.GroupVerdict) []*fix {
 	u := v.Utilization
-	if u.ThresholdFlag != autoscaler.FlagUtilization || !u.Stays() || u.Ratio >= raisedThreshold {
+	if u.ThresholdFlag != autoscaler.FlagUtilization || !v.Barred(placement.NotUnderutilized) || u.Ratio >= raisedThreshold {
 		return nil
 	}
 	return slices.DeleteFunc([]*fix{x.raiseThreshold()}, func(f *fix) bool { return f == nil })
@@ -50,7 +50,7 @@ func (x *fixer) helpingInGroup(v *placement.GroupVerdict) []*fix {
 // release is nil where a plan may not lift the rule.
 func (x *fixer) release(h placement.Hold) *fix {
 	switch h.Reason {
-	case autoscaler.NotEnoughPDB:
+	case autoscaler.NotEnoughPDB, placement.EvictionRejected:
 		return x.relaxPDB(types.NamespacedName{Namespace: h.PDB.Namespace, Name: h.PDB.Name})
 	case placement.SeveralPDBs:
 		var names []types.NamespacedName
@@ -59,7 +59,7 @@ func (x *fixer) release(h placement.Hold) *fix {
 		}
 		return x.dropDuplicatePDBs(names)
 	case autoscaler.UnmovableSystemPod:
-		if h.Until.IsZero() || h.Over { // else it passes by itself
+		if h.Until.IsZero() { // else it passes by itself
 			return x.createPDB(h.Pod)
 		}
 	case autoscaler.NotSafeToEvict:

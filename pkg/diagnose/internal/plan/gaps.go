@@ -71,13 +71,16 @@ func (s *search) noteKarpenter() {
 func (s *search) noteAutoscaler(plan *report.Plan) {
 	c, a := s.facts, s.facts.Autoscaler()
 	if !a.FlagsKnown {
-		c.Gaps.AddText("Cluster Autoscaler flags", "its command line was not found", "the default flags of Cluster Autoscaler are assumed", "")
+		c.Gaps.AddText("Cluster Autoscaler flags", "its command line was not found", "the default flags of Cluster Autoscaler are assumed", "pass --autoscaler-args")
 	}
 	if a.Stale(c.At) {
 		c.Gaps.AddText("current Cluster Autoscaler status", "last updated at "+check.UTC(a.Status.Time), "the forecast assumes that Cluster Autoscaler runs, and its status is out of date", "")
 	}
 	if slices.ContainsFunc(plan.Kept, func(k report.PlanKept) bool { return k.Reason == report.Reason(placement.Overdue) }) {
 		c.Gaps.AddText("simulation: overdue scale-down", "not modelled", "Cluster Autoscaler marked nodes for scale-down long ago and has not removed them, so the plan keeps them: run explain node", "")
+	}
+	if slices.ContainsFunc(plan.Kept, func(k report.PlanKept) bool { return k.Reason == report.Reason(placement.NotACandidate) }) {
+		c.Gaps.AddText("simulation: no candidates", "not modelled", "Cluster Autoscaler reports no candidates although nodes look removable, so the plan keeps them: run explain node", "")
 	}
 }
 

@@ -191,6 +191,13 @@ func pools(start, last *outcome) []report.PlanPool {
 		if last != start {
 			p.After = new(sizeOf(pool.Settled))
 		}
+		if p.NodeGroup && start.size.Unpriced > 0 {
+			for _, size := range []*report.PlanSize{&p.Now, p.Settled, p.After} {
+				if size != nil && size.Nodes == 0 {
+					size.HourlyCost = nil // "$0" among CPUs would read as a price
+				}
+			}
+		}
 		out = append(out, p)
 	}
 	return out

@@ -176,10 +176,13 @@ func TestAutoscalerRules(t *testing.T) {
 		{"a system pod with a budget", withAutoscaler().budgetOf("kube-system", "b", 1).pod("n1", "p", system(10*time.Minute)), nil},
 		{"a system pod with the flag off", withAutoscaler("--skip-nodes-with-system-pods=false").pod("n1", "p", system(10*time.Minute)), nil},
 		{"a closed budget", withAutoscaler().budgetOf("shop", "b", 0).pod("n1", "p", small), []string{"pdb-blocks@n1 proven"}},
-		{"two budgets", withAutoscaler().budgetOf("shop", "b", 1).budgetOf("shop", "c", 1).pod("n1", "p", small), []string{"several-pdbs@p proven"}},
+		{"two budgets", withAutoscaler().budgetOf("shop", "b", 1).budgetOf("shop", "c", 1).pod("n1", "p", small), []string{"several-pdbs@n1 proven"}},
 
 		{"half of it is requested", withAutoscaler().pod("n1", "p").pod("n1", "q").pod("n1", "r", small), []string{"ca-not-underutilized@n1 likely"}},
-		{"exactly the threshold", withAutoscaler().pod("n1", "p").pod("n1", "q"), []string{"ca-not-underutilized@n1 possible"}},
+		{"exactly the threshold", withAutoscaler().pod("n1", "p").pod("n1", "q"), nil},
+		{"exactly the threshold before 1.33.4", newWorld().autoscaler("v1.33.3", "ca").status(group("workers", 3, 1)).node("", "n1", inGroup("workers")).pod("n1", "p").pod("n1", "q"), []string{"ca-not-underutilized@n1 likely"}},
+		{"the least CPUs of the cluster", withAutoscaler("--cores-total=5:100").node("", "n2", inGroup("workers")), []string{"ca-min-size@n2 likely"}},
+		{"a system pod with no time", withAutoscaler("--blocking-system-pod-distruption-timeout=0").pod("n1", "p", system(time.Minute)), nil},
 		{"below a higher threshold", withAutoscaler("--scale-down-utilization-threshold=0.6").pod("n1", "p").pod("n1", "q").pod("n1", "r", small), nil},
 
 		{"at the minimum", newWorld().autoscaler("v1.36.1", "ca").status(group("workers", 3, 3)).node("", "n1", inGroup("workers")), []string{"ca-min-size@n1 proven"}},
@@ -199,7 +202,7 @@ func TestAutoscalerRules(t *testing.T) {
 		{"its volume is local to the node", withAutoscaler().node("", "n2", inGroup("workers")).pod("n2", "p", small, claim("disk")).zoned("disk", "zone-a").local("n2"), []string{"pods-fit-nowhere@n2 proven"}},
 		{"another node can have its volume", withAutoscaler().node("", "n2", inGroup("workers")).pod("n2", "p", small, claim("disk")).zoned("disk", "zone-a"), nil},
 		{"its host port is taken", withAutoscaler().pod("n1", "q", port).node("", "n2", inGroup("workers")).pod("n2", "p", port), []string{"pods-fit-nowhere@n2 proven"}},
-		{"together they find no room", withAutoscaler("--scale-down-utilization-threshold=0.9").pod("n1", "q", cpus("3")).node("", "n2", inGroup("workers")).pod("n2", "p", cpus("1")).pod("n2", "r", cpus("1")), []string{"pods-fit-nowhere@n2 proven"}},
+		{"together they find no room", withAutoscaler("--scale-down-utilization-threshold=0.9").pod("n1", "q", cpus("3")).node("", "n2", inGroup("workers")).pod("n2", "p", cpus("1")).pod("n2", "r", cpus("1")), []string{"pods-fit-nowhere@n2 likely"}},
 		{"it is used enough, and nobody asks", withAutoscaler().pod("n1", "q", cpus("3")).node("", "n2", inGroup("workers")).pod("n2", "p", cpus("3")), []string{"ca-not-underutilized@n2 likely"}},
 
 		{"not ready", newWorld().autoscaler("v1.36.1", "ca").status(group("workers", 3, 1)).node("", "n1", inGroup("workers"), notReady), []string{"ca-unready@n1 proven"}},

@@ -1,6 +1,7 @@
 package scaledown
 
 import (
+	"fmt"
 	"strconv"
 	"strings"
 
@@ -30,4 +31,24 @@ func Thousandths(name corev1.ResourceName, amount int64) string {
 
 func IsBytes(name corev1.ResourceName) bool {
 	return name == corev1.ResourceMemory || name == corev1.ResourceEphemeralStorage || strings.HasPrefix(string(name), corev1.ResourceHugePagesPrefix)
+}
+
+// Readable is an amount in thousandths as a person reads it: bytes to two decimals of
+// their largest unit.
+func Readable(name corev1.ResourceName, n int64) string {
+	if !IsBytes(name) || n%1000 != 0 || n < 1<<10*1000 {
+		return Thousandths(name, n)
+	}
+	bytes := n / 1000
+	if exact := resource.NewQuantity(bytes, resource.BinarySI).String(); len(exact) <= len("1000Gi") {
+		return exact
+	}
+	units := []string{"Ki", "Mi", "Gi", "Ti", "Pi"}
+	unit, i := float64(1<<10), 0
+	for float64(bytes) >= unit*1024 && i < len(units)-1 {
+		unit *= 1024
+		i++
+	}
+	text := fmt.Sprintf("%.2f", float64(bytes)/unit)
+	return strings.TrimSuffix(strings.TrimRight(text, "0"), ".") + units[i]
 }

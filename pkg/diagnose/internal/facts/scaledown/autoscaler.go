@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"slices"
 	"strings"
 	"time"
 
@@ -31,6 +30,8 @@ type Autoscaler struct {
 	Settings   autoscaler.Settings
 	// FlagsKnown: its command line was read.
 	FlagsKnown bool
+	// stated are the flags that the user passed.
+	stated map[string]string
 	// Hosted: a cloud provider runs it, with defaults of its own.
 	Hosted bool
 	// perGroup are how many nodes are tied to each group, by index. Nil: not counted.
@@ -48,7 +49,8 @@ func (c *Cluster) Autoscaler() *Autoscaler {
 func (c *Cluster) readAutoscaler() *Autoscaler {
 	version, _ := autoscaler.VersionOf(c.Snap.Manifest().Server)
 	version.Guessed = true
-	s := &Autoscaler{Settings: autoscaler.Defaults(version)}
+	s := &Autoscaler{Settings: autoscaler.ParseArgs(c.options.AutoscalerArgs, version)}
+	s.stated = s.Settings.Set
 	text, err := c.Snap.File(StatusFile)
 	if err == nil {
 		s.Status, err = autoscaler.ParseStatus(text)
@@ -61,7 +63,7 @@ func (c *Cluster) readAutoscaler() *Autoscaler {
 		}
 		args := append(append([]string{}, k.Container.Command...), k.Container.Args...)
 		s.FlagsKnown = len(args) > 0
-		s.Settings = autoscaler.ParseArgs(args, version)
+		s.Settings = autoscaler.ParseArgs(append(args, c.options.AutoscalerArgs...), version)
 		if s.FlagsKnown {
 			break
 		}
@@ -132,7 +134,8 @@ func (s *Autoscaler) of(node *corev1.Node) *Autoscaler {
 	}
 	own := *s
 	own.Hosted = true
-	if minor := s.Settings.Version.Minor; azure || minor == 0 || minor >= 22 {
+	_, stated := s.stated[autoscaler.FlagSkipLocalStorage]
+	if minor := s.Settings.Version.Minor; !stated && (azure || minor == 0 || minor >= 22) {
 		own.Settings.SkipLocalStorage = false
 	}
 	return &own
@@ -194,7 +197,7 @@ func (c *Cluster) NoteAutoscaler() {
 		if s.controller.Source != "" {
 			reason = strings.TrimPrefix(s.controller.Source, "api:") + " shows no command line"
 		}
-		c.Gaps.AddText("Cluster Autoscaler flags", reason, "defaults were assumed, so findings that depend on a flag are at most likely", "collect its pod or Deployment with the arguments")
+		c.Gaps.AddText("Cluster Autoscaler flags", reason, "defaults were assumed, so findings that depend on a flag are at most likely", "collect its pod or Deployment with the arguments, or pass them in --autoscaler-args")
 	}
 	if invalid := s.Settings.Invalid; len(invalid) > 0 {
 		c.Gaps.AddText("invalid Cluster Autoscaler flags", check.Cut(Some(invalid), 200), "their defaults were assumed", "")
@@ -215,6 +218,9 @@ func (c *Cluster) NoteStatus(costs string) {
 
 // Setting is the evidence of a flag: as given, or its default.
 func (s *Autoscaler) Setting(flag, value, means string) report.Evidence {
+	if text, ok := s.stated[flag]; ok {
+		return report.Evidence{Source: "flag:--autoscaler-args", Field: "--" + flag, Value: check.Cut(text, 60), Means: means}
+	}
 	if text, ok := s.Settings.Set[flag]; ok {
 		return report.Evidence{Source: s.controller.Source, Field: "--" + flag, Value: check.Cut(text, 60), Means: means}
 	}
@@ -227,7 +233,7 @@ func (s *Autoscaler) Setting(flag, value, means string) report.Evidence {
 
 // FlagConfidence is the confidence that a flag leaves: its value may be another one.
 func (s *Autoscaler) FlagConfidence(flag string) report.Confidence {
-	if flag != "" && !s.FlagsKnown {
+	if _, stated := s.stated[flag]; flag != "" && !s.FlagsKnown && !stated {
 		return report.Likely
 	}
 	return report.Proven
@@ -241,7 +247,11 @@ func AutoscalerEvent(e corev1.Event) bool {
 // NodeGroups are the names of the Cluster Autoscaler's node groups as they can
 // be asked for: their last part where that is of one group alone.
 func (c *Cluster) NodeGroups() []string {
-	groups := c.Autoscaler().Status.Groups
+	return distinct(shortNames(c.Autoscaler().Status.Groups))
+}
+
+// shortNames are in the order of the groups.
+func shortNames(groups []autoscaler.Group) []string {
 	alike := map[string]int{}
 	for _, g := range groups {
 		alike[g.Name[strings.LastIndex(g.Name, "/")+1:]]++
@@ -254,8 +264,7 @@ func (c *Cluster) NodeGroups() []string {
 		}
 		out = append(out, name)
 	}
-	slices.Sort(out)
-	return slices.Compact(out)
+	return out
 }
 
 // AutoscalerNote says that an autoscaler runs whose node groups are not known;

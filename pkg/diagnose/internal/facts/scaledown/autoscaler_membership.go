@@ -3,6 +3,8 @@ package scaledown
 import (
 	"fmt"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -48,11 +50,7 @@ func (n *Node) findMembership() *Membership {
 // belong finds what ties the node to a node group, and how surely.
 func (a *Membership) belong() bool {
 	node := a.node.State.Node
-	groups := a.Status.Groups
-	tie, tied := autoscaler.TieOf(node, groups)
-	if tied && len(tie.Groups) == 1 {
-		a.Group = &groups[tie.Groups[0]]
-	}
+	found := a.belongByName() || a.belongByCount()
 	for _, key := range []string{autoscaler.ToBeDeletedTaint, autoscaler.DeletionCandidateTaint} {
 		if taint, _, ok := autoscaler.TaintOf(node, key); ok {
 			a.Belongs, a.Tie = report.Proven, a.node.Field("spec.taints", check.Cut(taint.ToString(), 200), "only the Cluster Autoscaler sets this taint, on nodes of its groups")
@@ -63,7 +61,17 @@ func (a *Membership) belong() bool {
 		a.Belongs, a.Tie = report.Proven, a.node.in.EventEvidence(e, "Cluster Autoscaler recorded an event for the node")
 		return true
 	}
+	return found
+}
+
+// belongByName looks for the name of a group in the node's provider ID and labels.
+func (a *Membership) belongByName() bool {
+	groups := a.Status.Groups
+	tie, tied := autoscaler.TieOf(a.node.State.Node, groups)
 	if tied {
+		if len(tie.Groups) == 1 {
+			a.Group = &groups[tie.Groups[0]]
+		}
 		means := "names node group " + groups[tie.Groups[0]].Name
 		if n := len(tie.Groups); n > 1 {
 			means = fmt.Sprintf("names %d node groups, %s the first", n, groups[tie.Groups[0]].Name)
@@ -72,9 +80,8 @@ func (a *Membership) belong() bool {
 		if tie.Exact {
 			a.Belongs = report.Proven
 		}
-		return true
 	}
-	return a.belongByCount()
+	return tied
 }
 
 // belongByCount tells by the numbers of the status, or else by that there is an
@@ -86,7 +93,7 @@ func (a *Membership) belongByCount() bool {
 	a.Belongs, a.Tie = report.Possible, a.shown()
 	if a.StatusErr != nil {
 		// Without a status there is only that some nodes are its.
-		if !a.controlPlane() {
+		if !ControlPlane(a.node.State.Node) {
 			a.Belongs = report.Likely
 		}
 		return true
@@ -117,10 +124,10 @@ func (a *Membership) belongByCount() bool {
 	return true
 }
 
-// controlPlane: the node is one of those that hardly ever are in a node group.
-func (a *Membership) controlPlane() bool {
+// ControlPlane: the node is one of those that hardly ever are in a node group.
+func ControlPlane(node *corev1.Node) bool {
 	for _, label := range []string{"node-role.kubernetes.io/control-plane", "node-role.kubernetes.io/master"} {
-		if _, ok := a.node.State.Node.Labels[label]; ok {
+		if _, ok := node.Labels[label]; ok {
 			return true
 		}
 	}
@@ -138,4 +145,17 @@ func (n *Node) Unmanaged() bool {
 	}
 	_, deployments := n.in.Snap.Deployments()
 	return n.in.ClaimsErr == nil || n.in.PoolsErr == nil || n.in.NodePoolsNotServed() || deployments == nil || n.in.Autoscaler().Runs()
+}
+
+// Considered is the node's membership if it is the Cluster Autoscaler's rules that decide over the node; nil if it may be in no group,
+// or if its removal has begun.
+func (n *Node) Considered() *Membership {
+	a := n.Autoscaled()
+	if a == nil || a.Belongs == report.Possible {
+		return nil
+	}
+	if _, _, leaving := autoscaler.TaintOf(n.State.Node, autoscaler.ToBeDeletedTaint); leaving {
+		return nil
+	}
+	return a
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/price"
+	"github.com/noderes/kubectl-noderes/pkg/kubeletstats"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
@@ -62,6 +63,8 @@ type Cluster struct {
 	changed    *Change
 	workloads  facts.Workloads
 	autoscaler *Autoscaler
+	groups     *Groups
+	usage      map[kubeletstats.Cgroup]corev1.ResourceList // of nodes
 	planner    *placement.Planner
 	topology   *floor.Topology
 	bars       int // pairs of a pod and a node that Constrained tried

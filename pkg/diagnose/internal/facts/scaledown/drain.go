@@ -2,6 +2,7 @@ package scaledown
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -12,6 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/drain"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -81,4 +83,25 @@ const lateNode = 15 * time.Minute
 func (n *Node) DeletionOverdue() bool {
 	o := n.State.Node
 	return o != nil && o.DeletionTimestamp != nil && len(o.Finalizers) > 0 && n.in.At.Sub(o.DeletionTimestamp.Time) >= lateNode
+}
+
+// Budgeted are the pods that PodDisruptionBudgets keep on a node that is not Karpenter's: by the Cluster Autoscaler's verdict, and by
+// the eviction API where a person would drain it.
+func (n *Node) Budgeted() []drain.Held {
+	a := n.Considered()
+	if a == nil {
+		return n.Plan().Held
+	}
+	var out []drain.Held
+	if n.State.Node.Spec.Unschedulable {
+		out = slices.Clone(n.Plan().Held)
+	}
+	for _, h := range a.Verdict().Holds {
+		ofBudget := h.PDB != nil || h.Reason == placement.SeveralPDBs
+		if !ofBudget || slices.ContainsFunc(out, func(held drain.Held) bool { return held.Pod == h.Pod }) {
+			continue
+		}
+		out = append(out, drain.Held{Pod: h.Pod, PDBs: n.in.Matching.Matching(h.Pod)})
+	}
+	return out
 }

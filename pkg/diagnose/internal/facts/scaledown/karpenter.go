@@ -23,6 +23,8 @@ import (
 type Options struct {
 	// KarpenterVersion is used where the snapshot does not tell it.
 	KarpenterVersion string
+	// AutoscalerArgs are arguments of the Cluster Autoscaler that the snapshot does not show. They override those that it does.
+	AutoscalerArgs []string
 	// Prices are stated ones, beside what the snapshot tells.
 	Prices disruption.InstanceTypes
 	// Sizes are stated ones of instance types, for those that the metrics do not have.
@@ -95,6 +97,9 @@ func (c *Cluster) KarpenterStopped() bool {
 	system := func(p corev1.Pod) bool { return p.Namespace == metav1.NamespaceSystem }
 	if c.PodsErr != nil || !slices.ContainsFunc(c.Pods, system) {
 		return false // perhaps those of one namespace
+	}
+	if c.autoModePool() != "" {
+		return false
 	}
 	for _, n := range c.Karpenter.Nodes {
 		for label := range n.Labels() {

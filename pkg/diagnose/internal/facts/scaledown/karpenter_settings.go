@@ -31,10 +31,25 @@ func (c *Cluster) applySettings() {
 // FeatureGate is one of Karpenter's, where its pods or its Deployment show it.
 func (c *Cluster) FeatureGate(name string) (on bool, proof report.Evidence, known bool) {
 	text, proof, ok := c.ControllerSetting("FEATURE_GATES", "feature-gates")
+	if pool := c.autoModePool(); !ok && pool != "" && name == "SpotToSpotConsolidation" {
+		return true, report.Evidence{Source: "api:nodepools.karpenter.sh/" + pool, Field: "spec.template.spec.nodeClassRef.group", Value: autoModeGroup, Means: "EKS Auto Mode runs Karpenter with this feature gate"}, true
+	}
 	if !ok {
 		return false, proof, false
 	}
 	return gateIn(text, name), proof, true
+}
+
+const autoModeGroup = "eks.amazonaws.com"
+
+// autoModePool is the first NodePool of EKS Auto Mode, whose Karpenter runs outside of the cluster; "" without one.
+func (c *Cluster) autoModePool() string {
+	for _, name := range c.NodePools() {
+		if c.Karpenter.Pools[name].Spec.Template.Spec.NodeClassRef.Group == autoModeGroup {
+			return name
+		}
+	}
+	return ""
 }
 
 // gateIn says whether a gate is on in a list such as a=true,b=false.

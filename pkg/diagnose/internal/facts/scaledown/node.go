@@ -20,6 +20,7 @@ type Node struct {
 
 	plan            *drain.Plan // nil: not asked for yet
 	verdict         *placement.Verdict
+	groupVerdict    *placement.GroupVerdict
 	membership      *Membership
 	membershipFound Cached
 }

@@ -169,6 +169,9 @@ func (n *Node) pdbRemedies(pdb *policyv1.PodDisruptionBudget, pods []string) []r
 	if r, ok := allowOne(pdb, scaled); ok {
 		out = append(out, r)
 	}
+	if n.Considered() != nil && !n.State.Node.Spec.Unschedulable {
+		return out // Cluster Autoscaler reads only disruptionsAllowed, also for a pod that is not ready
+	}
 	const withPolicy = 27 // the first minor version that has unhealthyPodEvictionPolicy without a gate
 	if unready := n.unready(pods); len(unready) > 0 && !AlwaysAllow(pdb) && ServerMinor(n.in) > 0 && ServerMinor(n.in) < withPolicy {
 		var steps change.Steps

@@ -1,7 +1,13 @@
 package scaledown
 
 import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
 	policyv1 "k8s.io/api/policy/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
@@ -47,4 +53,40 @@ func ofPods(remedies []report.Remedy) []report.Remedy {
 		}
 	}
 	return out
+}
+
+// PDBName is how a list of causes calls the PodDisruptionBudget with a key. Those that an operator writes go by the kind of their owner.
+func PDBName(key string, pdb *policyv1.PodDisruptionBudget) string {
+	if pdb != nil && len(pdb.OwnerReferences) > 0 {
+		owner := pdb.OwnerReferences[0]
+		group, _, _ := strings.Cut(owner.APIVersion, "/")
+		return check.Cut(fmt.Sprintf("PDBs of %s.%s objects", owner.Kind, group), 120)
+	}
+	return "PDB " + key
+}
+
+// DropDuplicates keeps the strictest of PodDisruptionBudgets with the same selector. There is no such fix where the selectors differ,
+// or where an operator would recreate one.
+func DropDuplicates(ofPods ...[]*policyv1.PodDisruptionBudget) []report.Remedy {
+	var steps change.Steps
+	var dropped, kept []string
+	for _, all := range ofPods {
+		for _, pdb := range all {
+			if pdb == nil || len(pdb.OwnerReferences) > 0 || !equality.Semantic.DeepEqual(pdb.Spec.Selector, all[0].Spec.Selector) {
+				return nil
+			}
+		}
+		all = slices.Clone(all)
+		slices.SortStableFunc(all, func(a, b *policyv1.PodDisruptionBudget) int {
+			return cmp.Compare(b.Status.DesiredHealthy, a.Status.DesiredHealthy)
+		})
+		if name := all[0].Namespace + "/" + all[0].Name; !slices.Contains(kept, name) {
+			kept = append(kept, name)
+			for _, pdb := range all[1:] {
+				steps, dropped = steps.Then(change.Delete(PDBObject(pdb))), append(dropped, pdb.Namespace+"/"+pdb.Name)
+			}
+		}
+	}
+	return []report.Remedy{{Summary: fmt.Sprintf("Delete the duplicate %s %s.", check.Noun(len(dropped), "PodDisruptionBudget"), Some(dropped)), Steps: steps,
+		Cautions: report.Warn(report.CautionSideEffect, fmt.Sprintf("Only %s then protects the pods, with the same selector and at least as strictly.", Some(kept)))}}
 }

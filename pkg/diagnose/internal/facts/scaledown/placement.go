@@ -1,16 +1,12 @@
 package scaledown
 
 import (
-	"fmt"
 	"slices"
-	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
-	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
 // Elsewhere is whether kube-scheduler could place the pods of a node that is not Karpenter's on the nodes that stay. It knows nothing
@@ -87,31 +83,6 @@ func (c *Cluster) PlacementInputs() placement.Known {
 	return known
 }
 
-// ShortageOf says of which resource the pods of the node request more than
-// the nodes that may take any of them have.
-func ShortageOf(answer *placement.Answer) Shortage {
-	t := answer.Together
-	need, free := Thousandths(t.Resource, t.Need), Thousandths(t.Resource, t.Free)
-	var d Shortage
-	d.Arithmetic = fmt.Sprintf("%s: %s requested by the pods to reschedule > %s free on all eligible nodes", t.Resource, need, free)
-	for i, pod := range answer.Pods {
-		if i == mostReasons {
-			break
-		}
-		d.Evidence = append(d.Evidence, PodField(pod.Pod, "spec.containers[].resources.requests", check.Cut(requestsOf(pod.Pod, t.Resource), 200), "the pod's request for "+string(t.Resource)))
-	}
-	return d
-}
-
-// requestsOf are those of a pod's containers, as they were read.
-func requestsOf(p *corev1.Pod, name corev1.ResourceName) string {
-	var out []string
-	for _, c := range p.Spec.Containers {
-		out = append(out, check.QuantityOrNone(c.Resources.Requests, name))
-	}
-	return strings.Join(out, " + ")
-}
-
 // Planner finds places for pods on the nodes of the cluster.
 func (c *Cluster) Planner() *placement.Planner {
 	switch {
@@ -122,10 +93,4 @@ func (c *Cluster) Planner() *placement.Planner {
 		c.planner = placement.New(&c.Karpenter, c.PlacementInputs())
 	}
 	return c.planner
-}
-
-// Shortage is a resource of which the other nodes have too little for a node's pods.
-type Shortage struct {
-	Arithmetic string
-	Evidence   []report.Evidence
 }

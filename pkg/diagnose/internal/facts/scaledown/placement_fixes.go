@@ -41,23 +41,3 @@ func withoutSelector(pod *corev1.Pod, label string) any {
 	}
 	return change.Field(nil, "nodeSelector", label)
 }
-
-// NameNoFit gives a finding the reason and the key of what keeps a pod off the other nodes.
-func NameNoFit(f *report.Finding, pod placement.Pod) {
-	f.Reason, f.ShortFix = "NoOtherNode", "add capacity for the pod"
-	if len(pod.Reasons) == 0 {
-		return
-	}
-	switch r := pod.Reasons[0]; {
-	case r.Check == placement.Resources:
-		f.Reason, f.Key, f.ShortFix = "InsufficientResource", string(r.Resource), "lower the request"
-	case r.Check == placement.Taints && r.Taint != nil:
-		f.Reason, f.Key, f.ShortFix = "UntoleratedTaint", r.Taint.Key, "tolerate the taint"
-	case r.Check == placement.NodeAffinity:
-		f.Reason, f.Key, f.ShortFix = "NodeAffinity", r.Label, "loosen the node selector"
-	case r.Check == placement.HostPorts:
-		f.Reason, f.Key, f.ShortFix = "NodePorts", fmt.Sprint(r.Port), "remove the hostPort"
-	case r.Check == placement.VolumeZone:
-		f.Reason, f.Key, f.ShortFix = "VolumeZone", r.Volume, "allow the volume's zone"
-	}
-}

@@ -24,6 +24,7 @@ func (c *Cluster) After(edits []change.Edit) (*Cluster, error) {
 	after := *c
 	after.Gaps, after.base, after.nodes = &gap.Log{}, c, map[*disruption.Node]*Node{}
 	after.planner, after.settlement, after.topology, after.bars = nil, nil, nil, 0
+	after.groups = nil
 	after.Nodes, after.PDBs, after.Karpenter.Pools = slices.Clone(c.Nodes), slices.Clone(c.PDBs), maps.Clone(c.Karpenter.Pools)
 	after.Karpenter.Nodes = after.Nodes
 

@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -94,4 +95,17 @@ func Sentences(all ...string) string {
 		}
 	}
 	return strings.Join(out, " ")
+}
+
+// OwnerName groups pods that run to completion by the kind of their owner, since each has another one.
+func OwnerName(pod *corev1.Pod) string {
+	if c := ControllerOf(pod); c.Exists() && RunsToCompletion(pod) {
+		return check.Cut(c.Kind, 60) + " pods in " + pod.Namespace
+	}
+	return WorkloadName(pod)
+}
+
+// RunsToCompletion reports whether evicting the pod loses its work, as with a Job or a CI runner.
+func RunsToCompletion(pod *corev1.Pod) bool {
+	return pod.Spec.RestartPolicy == corev1.RestartPolicyNever || pod.Spec.RestartPolicy == corev1.RestartPolicyOnFailure || ControllerOf(pod).Kind == "Job"
 }

@@ -54,7 +54,7 @@ func (a *Node) unneeded() (report.Finding, bool) {
 		flag, length = autoscaler.FlagUnreadyTime, a.Settings.UnreadyTime
 	}
 	until := since.Add(length)
-	if !until.After(a.At) {
+	if !until.After(a.At) || a.verdict.Kept() {
 		return report.Finding{}, false
 	}
 	f := report.NewFinding(report.CACooldown, report.Likely, a.Subject(),
@@ -62,7 +62,7 @@ func (a *Node) unneeded() (report.Finding, bool) {
 		a.Field("spec.taints", taint.ToString(), "when the Cluster Autoscaler found it unneeded, in seconds since 1970: "+check.UTC(since)),
 		a.Setting(flag, scaledown.Span(length), "how long a node must be unneeded; a node group can override this"))
 	f.Headline = "scale-down is due at " + a.Clock(until) + " if the node remains unneeded"
-	f.Reason = "NotUnneededLongEnough"
+	f.Reason, f.Figures = "NotUnneededLongEnough", a.overruled()
 	f.Arithmetic = fmt.Sprintf("%s + %s = %s", check.UTC(since), scaledown.Span(length), check.UTC(until))
 	return f, true
 }
@@ -88,6 +88,9 @@ func (c Cluster) pausing() (report.Finding, bool) {
 		last.proof, s.Setting(last.flag, scaledown.Span(last.length), "length of the cooldown"))
 	f.Headline = "scale-down is in cooldown until " + c.Clock(last.until()) + ", because " + last.what
 	f.Reason, f.Key = "ScaleDownInCooldown", last.flag
+	if last.flag == autoscaler.FlagDelayAfterAdd {
+		f.Figures = []report.Figure{{Name: "note", Text: "Each further scale-up restarts the cooldown."}}
+	}
 	f.Arithmetic = fmt.Sprintf("%s + %s = %s", check.UTC(last.from), scaledown.Span(last.length), check.UTC(last.until()))
 	return f, true
 }

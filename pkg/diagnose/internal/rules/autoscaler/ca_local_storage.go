@@ -32,6 +32,9 @@ func caLocalStorage(a *Node) []report.Finding {
 			return scaledown.PodField(h.pod, "spec.volumes", scaledown.Some(volumeTexts(h.blockers[0].Volumes)), "the data would be lost with the node, so Cluster Autoscaler does not evict the pod")
 		},
 		func(h heldPod) podFix {
+			if !a.Settings.Version.HasSafeLocalVolumes() {
+				return allowEviction(h, report.CautionDataLoss, "The pod loses its local data when it is evicted.")
+			}
 			names := volumeNames(h.blockers[0].Volumes)
 			if except := h.pod.Annotations[autoscaler.SafeLocalVolumes]; except != "" {
 				names = append(strings.Split(except, ","), names...)

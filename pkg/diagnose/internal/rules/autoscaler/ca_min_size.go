@@ -2,18 +2,25 @@ package autoscaler
 
 import (
 	"fmt"
+	"math"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-func init() { nodeRule(caMinSize, report.CAMinSize) }
+func init() {
+	nodeRule(caMinSize, report.CAMinSize)
+	nodeRule(caMinCapacity, report.CAMinSize)
+	nodeRule(caMinReplicas, report.CAMinSize)
+}
 
 // caMinSize: the node group has no more nodes than it must have (Cluster
 // Autoscaler 1.36, core/scaledown/planner: NodeGroupMinSizeReached).
 func caMinSize(a *Node) []report.Finding {
-	if a.Group == nil || !atMinimum(*a.Group) {
+	if a.Group == nil || !a.verdict.Barred(placement.MinSizeReached) || !atMinimum(*a.Group) {
 		return nil
 	}
 	f := a.groupMinSize(*a.Group)
@@ -22,6 +29,50 @@ func caMinSize(a *Node) []report.Finding {
 	f.Summary = fmt.Sprintf("%s is not scaled down while its node group is at its minimum size: %s.", a.kept(), groupText(*a.Group))
 	f.Headline = fmt.Sprintf("the node group is at its minimum size of %s", check.Plural(a.Group.Min, "node"))
 	f.Because = append(f.Because, a.Tie)
+	if a.neededByPods() {
+		f.Remedies = []report.Remedy{{Summary: "No change is needed: the node's pods keep it with a lower minimum size too."}}
+	}
+	return []report.Finding{f}
+}
+
+func (a *Node) neededByPods() bool {
+	return a.verdict.Need != nil || a.verdict.Barred(placement.NotUnderutilized)
+}
+
+// caMinCapacity: the cluster would have fewer CPUs or less memory than a flag requires (core/scaledown/unneeded).
+func caMinCapacity(a *Node) []report.Finding {
+	flag, unit, left, least := autoscaler.FlagCoresTotal, "CPUs", a.verdict.Cores, a.Settings.MinCores
+	switch {
+	case a.verdict.Barred(placement.MinCoresReached):
+	case a.verdict.Barred(placement.MinMemoryReached):
+		flag, unit, left, least = autoscaler.FlagMemoryTotal, "GiB of memory", a.verdict.MemoryGiB, a.Settings.MinMemoryGiB
+	default:
+		return nil
+	}
+	rest := number(math.Floor(left*10) / 10)
+	f := report.NewFinding(report.CAMinSize, check.Weaker(report.Likely, a.Belongs), a.Subject(),
+		fmt.Sprintf("%s is not scaled down: the cluster would have %s %s, and --%s requires at least %d.", a.kept(), rest, unit, flag, least),
+		a.Setting(flag, fmt.Sprint(least), "the least and the most of all nodes together"), a.Tie)
+	f.Headline = fmt.Sprintf("--%s keeps the cluster at %d %s or more", flag, least, unit)
+	f.Reason, f.Key, f.ShortFix = "MinimalResourceLimitExceeded", flag, "lower --"+flag
+	f.Arithmetic = fmt.Sprintf("%s %s without the node < %d", rest, unit, least)
+	f.Remedies = []report.Remedy{{Summary: fmt.Sprintf("Keep the node, or lower the minimum in Cluster Autoscaler's --%s=MIN:MAX to %s.", flag, number(math.Floor(left)))}}
+	return needed(f)
+}
+
+// caMinReplicas: a flag protects the pods of ReplicaSets with few replicas (simulator/drainability/rules/replicacount).
+func caMinReplicas(a *Node) []report.Finding {
+	pods := a.heldBy(func(b autoscaler.Blocker) bool { return b.Reason == autoscaler.MinReplicasReached })
+	if len(pods) == 0 {
+		return nil
+	}
+	flag, least, workload := autoscaler.FlagMinReplicaCount, a.Settings.MinReplicaCount, scaledown.WorkloadName(pods[0].pod)
+	f := report.NewFinding(report.CAMinSize, a.Belongs, a.Subject(),
+		fmt.Sprintf("%s is not scaled down: with --%s=%d, Cluster Autoscaler evicts no pod of a ReplicaSet with fewer replicas: %s.", a.kept(), flag, least, scaledown.Some(podNames(pods))),
+		a.Setting(flag, fmt.Sprint(least), "the least replicas of a ReplicaSet whose pods are evicted"), a.Tie)
+	f.Headline = check.Headline(fmt.Sprintf("%s has fewer replicas than --%s=%d", workload, flag, least))
+	f.Reason, f.Key, f.ShortFix = report.Reason(autoscaler.MinReplicasReached), workload, "add a replica"
+	f.Remedies = []report.Remedy{{Summary: fmt.Sprintf("Run %d replicas of %s, or lower Cluster Autoscaler's --%s.", least, workload, flag)}}
 	return []report.Finding{f}
 }
 
@@ -38,6 +89,7 @@ func (c Cluster) groupMinSize(g autoscaler.Group) report.Finding {
 		c.groupField(g, "health.cloudProviderTarget", fmt.Sprint(g.Size()), "the target size at the cloud provider"),
 		c.groupField(g, "health.minSize", fmt.Sprint(g.Min), "its minimum"))
 	f.Headline = fmt.Sprintf("the node group is at its minimum size of %s", check.Plural(g.Min, "node"))
+	f.Title = "Needed"
 	f.Arithmetic = fmt.Sprintf("%d target - %d minimum = %d removable", g.Size(), g.Min, g.Room())
 	f.Remedies = []report.Remedy{{Summary: "Lower the node group's minimum size, in --nodes=MIN:MAX:NAME or at the cloud provider.",
 		Effect: "with a minimum of " + fmt.Sprint(g.Min-1) + " one node can be scaled down"}}

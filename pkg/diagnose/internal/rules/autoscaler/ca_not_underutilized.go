@@ -1,15 +1,21 @@
 package autoscaler
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"math"
+	"slices"
 	"strconv"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	podresource "k8s.io/component-helpers/resource"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -23,28 +29,29 @@ func caNotUnderutilized(a *Node) []report.Finding {
 		a.Gaps.AddError("cluster/pods.json", err, "the requests of the node's pods are incomplete, so its utilization is unknown", "list pods of all namespaces")
 		return nil
 	}
-	u, err := autoscaler.UtilizationOf(a.State.Node, a.State.Pods, a.Settings, a.At)
-	if err != nil {
-		a.Gaps.AddText("allocatable of node "+a.State.Name(), err.Error(), "the utilization that Cluster Autoscaler computes is unknown", "")
+	u := a.verdict.Utilization
+	if !a.verdict.Barred(placement.NotUnderutilized) {
 		return nil
 	}
-	if !u.Stays() {
+	if u.Resource == "" {
+		a.Gaps.AddText("allocatable of node "+a.State.Name(), autoscaler.ErrNoAllocatable.Error(), "the utilization that Cluster Autoscaler computes is unknown", "")
 		return nil
 	}
-	confidence := report.Likely
-	exactly := ""
-	if u.Ratio == u.Threshold {
-		confidence, exactly = report.Possible, "; releases differ at exactly the threshold, and newer ones scale the node down"
+	exactly, limit := "", "less than "+share(u.Threshold)
+	if u.GoesAtThreshold {
+		limit = "at most " + share(u.Threshold)
+	} else if u.Ratio == u.Threshold {
+		exactly = "; releases from 1.33.4, 1.34.3 and 1.35 scale down a node at exactly the threshold"
 	}
-	f := report.NewFinding(report.CANotUnderutilized, check.Weaker(confidence, a.Belongs), a.Subject(),
-		fmt.Sprintf("%s is not underutilized: its pods request %s of its %s, and scale-down requires less than %s%s.", a.kept(), share(u.Ratio), u.Resource, share(u.Threshold), exactly))
-	f.Headline = fmt.Sprintf("pods request %s of the node's %s; scale-down requires less than %s", share(u.Ratio), u.Resource, share(u.Threshold))
+	f := report.NewFinding(report.CANotUnderutilized, check.Weaker(report.Likely, a.Belongs), a.Subject(),
+		fmt.Sprintf("%s is not underutilized: its pods request %s of its %s, and scale-down requires %s%s.", a.kept(), share(u.Ratio), u.Resource, limit, exactly))
+	f.Headline = fmt.Sprintf("pods request %s of the node's %s; scale-down requires %s", share(u.Ratio), u.Resource, limit)
 	if u.Threshold == 0 && u.Ratio == 0 {
-		f.Headline = "with a utilization threshold of 0, many releases keep even empty nodes"
+		f.Headline = "with a utilization threshold of 0, this release keeps even empty nodes"
 	}
 	for _, p := range u.Parts {
 		if p.Resource == u.Resource {
-			f.Figures = []report.Figure{useFigure(p)}
+			f.Figures = append([]report.Figure{useFigure(p)}, largestRequests(a.verdict.Pods, p.Resource)...)
 		}
 		f.Because = append(f.Because, a.Field("status.allocatable."+string(p.Resource), check.QuantityOrNone(a.State.Node.Status.Allocatable, p.Resource),
 			fmt.Sprintf("%s requested by %s: %s", scaledown.Thousandths(p.Resource, p.Requested), check.Plural(p.Pods, "pod"), share(p.Ratio))))
@@ -53,14 +60,33 @@ func caNotUnderutilized(a *Node) []report.Finding {
 		}
 		f.Arithmetic += partArithmetic(p)
 	}
-	f.Because = append(f.Because, a.Setting(u.ThresholdFlag, number(u.Threshold), "nodes at or above this utilization are not scaled down; a node group can override this"), a.Tie)
+	f.Because = append(f.Because, a.Setting(u.ThresholdFlag, number(u.Threshold), "nodes above this utilization are not scaled down; a node group can override this"), a.Tie)
 	f.Arithmetic += fmt.Sprintf("; the highest applies, %s ≥ %s", share(u.Ratio), share(u.Threshold))
 	if u.GPULabel != "" {
 		f.Because = append(f.Because, a.Field("metadata.labels["+u.GPULabel+"]", check.Cut(a.State.Node.Labels[u.GPULabel], 100), "on a GPU node only GPU utilization counts"))
 	}
 	f.Remedies = a.lessUse(u)
 	f.Key = string(u.Resource)
-	return []report.Finding{f}
+	return needed(f)
+}
+
+// largestRequests names the workloads that request the most of a resource.
+func largestRequests(pods []*corev1.Pod, name corev1.ResourceName) []report.Figure {
+	sums := map[string]int64{}
+	for _, pod := range pods {
+		if q := podresource.PodRequests(pod, podresource.PodResourcesOptions{UseStatusResources: true})[name]; q.Sign() > 0 {
+			sums[scaledown.OwnerName(pod)] += min(q.MilliValue(), math.MaxInt64/int64(len(pods)))
+		}
+	}
+	const most = 3
+	var parts []string
+	for _, owner := range slices.SortedFunc(maps.Keys(sums), func(a, b string) int { return cmp.Or(cmp.Compare(sums[b], sums[a]), cmp.Compare(a, b)) })[:min(len(sums), most)] {
+		parts = append(parts, check.Cut(owner, 100)+" ("+scaledown.Readable(name, sums[owner])+")")
+	}
+	if len(parts) == 0 {
+		return nil
+	}
+	return []report.Figure{{Name: "largest", Text: strings.Join(parts, ", ")}}
 }
 
 // useFigure says what the use of a resource is made of.
@@ -76,15 +102,15 @@ func useFigure(p autoscaler.Part) report.Figure {
 // lessUse is what would let a node that is used too much go: where its own pods are
 // what counts, those are taken off by a flag.
 func (a *Node) lessUse(u autoscaler.Utilization) []report.Remedy {
-	threshold := report.Remedy{Summary: fmt.Sprintf("Keep the node, or raise --%s above %s to scale down busier nodes.", u.ThresholdFlag, number(math.Ceil(u.Ratio*100)/100)),
+	threshold := report.Remedy{Summary: fmt.Sprintf("Keep the node, or lower the requests of its pods if they use less. To scale down busier nodes, raise --%s above %s.", u.ThresholdFlag, number(math.Ceil(u.Ratio*100)/100)),
 		Cautions: report.Warn(report.CautionSideEffect, "This applies to every node whose node group does not override the threshold.")}
 	if u.Threshold == 0 && u.Ratio == 0 {
 		threshold.Summary = fmt.Sprintf("Raise --%s above 0, for example to 0.01. Only nodes below the threshold are scaled down.", u.ThresholdFlag)
 	}
 	without := a.Settings
 	without.IgnoreDaemonSets, without.IgnoreMirrorPods = true, true
-	less, err := autoscaler.UtilizationOf(a.State.Node, a.State.Pods, without, a.At)
-	if err != nil || less.Stays() {
+	less, err := autoscaler.UtilizationOf(a.State.Node, a.verdict.Pods, without, a.At)
+	if err != nil || less.Stays() || len(a.verdict.Group.Devices[a.State.Name()]) > 0 {
 		return []report.Remedy{threshold}
 	}
 	var flags []string
@@ -94,7 +120,7 @@ func (a *Node) lessUse(u autoscaler.Utilization) []report.Remedy {
 	if !a.Settings.IgnoreMirrorPods {
 		without = a.Settings
 		without.IgnoreDaemonSets = true
-		if u, err := autoscaler.UtilizationOf(a.State.Node, a.State.Pods, without, a.At); err != nil || u.Stays() {
+		if u, err := autoscaler.UtilizationOf(a.State.Node, a.verdict.Pods, without, a.At); err != nil || u.Stays() {
 			flags = append(flags, "--"+autoscaler.FlagIgnoreMirrorPods)
 		}
 	}
@@ -124,6 +150,3 @@ func share(ratio float64) string {
 }
 
 func number(f float64) string { return strconv.FormatFloat(f, 'g', -1, 64) }
-
-// Busy: the node is used enough to stay, whatever its pods are.
-func (a *Node) Busy() bool { return len(caNotUnderutilized(a)) > 0 }

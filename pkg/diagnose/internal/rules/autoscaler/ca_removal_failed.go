@@ -32,6 +32,9 @@ func caRemovalFailed(a *Node) []report.Finding {
 	}
 	age := scaledown.Span(a.At.Sub(facts.LastSeen(event)))
 	why := a.whyFailed(event.Message)
+	if m, known := removalErrors.Match(why); known && m.Step == "readLog" && scaledown.Unblocked(a.Node) {
+		return nil // the simulated fix lifts what failed the drain
+	}
 	f := report.NewFinding(report.CARemovalFailed, report.Proven, a.Subject(),
 		fmt.Sprintf("The Cluster Autoscaler tried to remove %s at %s and failed: %s.", a.Title(), check.UTC(facts.LastSeen(event)), strings.TrimSuffix(check.Cut(why, 300), ".")),
 		a.EventEvidence(event, "Cluster Autoscaler retries once the node has been unneeded long enough"))

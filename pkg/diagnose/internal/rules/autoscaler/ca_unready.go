@@ -31,7 +31,7 @@ func caUnready(a *Node) []report.Finding {
 }
 
 func (a *Node) nodeUnready() (report.Finding, bool) {
-	why := autoscaler.Unready(a.State.Node)
+	why := check.Cut(autoscaler.Unready(a.State.Node), 200)
 	if why == "" {
 		return report.Finding{}, false
 	}
@@ -43,6 +43,9 @@ func (a *Node) nodeUnready() (report.Finding, bool) {
 		text = fmt.Sprintf("is not ready (%s), and the Cluster Autoscaler removes no such node: it runs with --%s=false", why, autoscaler.FlagUnreadyEnabled)
 	}
 	proof := a.Field("status.conditions[Ready]", "(absent)", "without it a node counts as not ready")
+	if a.State.ReadyStatus() != "" {
+		proof = a.Field("spec.taints", why, "Cluster Autoscaler counts such a node as not ready")
+	}
 	for _, c := range a.State.Node.Status.Conditions {
 		ill := c.Type == corev1.NodeReady && c.Status != corev1.ConditionTrue || c.Type != corev1.NodeReady && c.Status == corev1.ConditionTrue
 		if ill && (c.Type == corev1.NodeReady || c.Type == corev1.NodeDiskPressure || c.Type == corev1.NodeNetworkUnavailable) {

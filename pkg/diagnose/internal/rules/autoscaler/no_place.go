@@ -1,58 +1,141 @@
 package autoscaler
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-func init() { nodeRule(autoscalerNoPlace, report.PodsFitNowhere) }
+func init() {
+	nodeRule(noPlace, report.PodsFitNowhere, report.TopologySpreadFloor, report.AntiAffinityFloor, report.VolumeZone)
+}
 
-// autoscalerNoPlace: the Cluster Autoscaler removes a node only if each of its pods
-// fits on a node that stays. It makes none for them (Cluster Autoscaler 1.36,
-// simulator/cluster.go: findPlaceFor), and of a node that is used enough it does not
-// ask.
-func autoscalerNoPlace(a *Node) []report.Finding {
-	if a.Belongs == report.Possible || a.NodesErr != nil || a.PodsErr != nil || a.Busy() {
+// noPlace: the Cluster Autoscaler removes a node only if each of its pods fits on a node that stays. It adds none for them (Cluster
+// Autoscaler 1.36, simulator/cluster.go: findPlaceFor).
+func noPlace(a *Node) []report.Finding {
+	need := a.verdict.Need
+	if need == nil || a.Belongs == report.Possible {
 		return nil
 	}
-	answer := a.Elsewhere()
-	if answer.Targets == 0 {
-		return nil
+	c, workload := need.Constraint, scaledown.WorkloadName(need.Pod)
+	f := report.NewFinding(needCode(c), check.Weaker(a.needConfidence(), a.Belongs), a.Subject(),
+		fmt.Sprintf("Cluster Autoscaler keeps node %s: pod %s fits on no other node (%s).", a.State.Name(), scaledown.PodName(need.Pod), scaledown.ConstraintsText(need)))
+	f.Because, f.Arithmetic = scaledown.NeedEvidence(a.Node, need)
+	f.Because = append(f.Because, a.Tie)
+	var detail string
+	if f.Headline, detail = scaledown.NoPlaceText(need); detail != "" {
+		f.Figures = []report.Figure{report.FigureCause.Row(detail)}
 	}
-	if answer.Outcome != placement.CannotDelete {
-		return a.localVolume(answer)
+	advise := func(format string, args ...any) {
+		f.Remedies = append(f.Remedies, report.Remedy{Summary: fmt.Sprintf(format, args...)})
 	}
-	confidence := a.Belongs
-	if a.Held() && confidence == report.Proven {
-		confidence = report.Likely // it stops at the pod that it may not move, and has looked for no place
+	switch c.Kind {
+	case placement.ByResources:
+		f.Reason, f.Key, f.ShortFix = "InsufficientResource", c.Key, "lower the requests"
+		f.Figures = append(f.Figures, largestRequests(a.verdict.Pods, corev1.ResourceName(c.Key))...)
+		advise("No change is needed. The node can only be removed if its pods, or those on other nodes, request less.")
+	case placement.BySpread:
+		f.Key = workload
+		a.emptiedNodeCounts(&f)
+		advise("Keep the node, or raise maxSkew of the topology spread of %s if availability allows.", workload)
+	case placement.ByPodAntiAffinity:
+		f.Key = workload
+		advise("Keep the node if the replicas must run apart. Otherwise run fewer replicas of %s, or make its anti-affinity preferred.", workload)
+	case placement.ByOthersAntiAffinity:
+		f.Key = workload
+		advise("Keep the node, or narrow the anti-affinity of the pods on %s that selects %s.", c.Example.Name(), workload)
+	case placement.ByVolume:
+		a.confinedByVolume(&f)
+	case placement.ByHostPort:
+		f.Reason, f.Key, f.ShortFix = "NodePorts", workload, "remove the hostPort"
+		advise("Run fewer replicas of %s, or remove the hostPort, which allows only one pod per node.", workload)
+	case placement.ByTaint:
+		f.Reason, f.Key, f.ShortFix = "UntoleratedTaint", c.Key, "tolerate the taint"
+		advise("Keep the node, or let %s tolerate the taint %s if it can run on those nodes.", workload, check.Cut(c.Key, 100))
+	case placement.ByNodeAffinity:
+		f.Reason, f.Key, f.ShortFix = "NodeAffinity", c.Key, "loosen the node selector"
+		if value, selected := need.Pod.Spec.NodeSelector[c.Key]; selected {
+			f.Remedies = []report.Remedy{a.InTemplate(need.Pod, change.Field(nil, "nodeSelector", c.Key), report.Remedy{
+				Summary: fmt.Sprintf("If %s can run elsewhere, remove its nodeSelector %s=%s.", workload, check.Cut(c.Key, 100), check.Cut(value, 60))})}
+		}
+		advise("Keep the node, or let %s run on nodes with another value of %s.", workload, check.Cut(c.Key, 100))
+	default:
+		f.Reason, f.Key, f.ShortFix = "NoOtherNode", c.Key, "add capacity for the pod"
+		advise("No change is needed, unless %s can run with fewer scheduling constraints.", workload)
 	}
-	if answer.Together != nil {
-		d := scaledown.ShortageOf(answer)
-		f := report.NewFinding(report.PodsFitNowhere, confidence, a.Subject(),
-			fmt.Sprintf("The pods on node %s do not all fit on the other nodes, so Cluster Autoscaler keeps it: %s.", a.State.Name(), d.Arithmetic), append(d.Evidence, a.Tie)...)
-		f.Arithmetic = d.Arithmetic
-		f.Headline = fmt.Sprintf("the node's %d pods do not all fit on other nodes", len(answer.Pods))
-		f.Reason, f.Key, f.ShortFix = "InsufficientResource", string(answer.Together.Resource), "lower the requests"
-		f.Remedies = []report.Remedy{{Summary: "Lower the pods' requests if they need less, or keep the node."}}
-		return []report.Finding{f}
+	return needed(f)
+}
+
+func needCode(c placement.Constraint) report.Code {
+	switch c.Kind {
+	case placement.BySpread:
+		return report.TopologySpreadFloor
+	case placement.ByPodAntiAffinity, placement.ByOthersAntiAffinity:
+		return report.AntiAffinityFloor
+	case placement.ByVolume:
+		if c.Key != corev1.LabelHostname {
+			return report.VolumeZone
+		}
 	}
-	stuck := answer.Stuck()
-	first := stuck[0]
-	because, sum := scaledown.NoFitEvidence(first)
-	f := report.NewFinding(report.PodsFitNowhere, confidence, a.Subject(),
-		fmt.Sprintf("Pod %s%s on node %s %s (%s), so Cluster Autoscaler keeps the node.", scaledown.PodName(first.Pod), scaledown.AndOthers(len(stuck)-1), a.State.Name(), scaledown.FitsNone(answer.Targets), scaledown.ReasonsText(first.Reasons)),
-		append(because, a.Tie)...)
-	f.Arithmetic = sum
-	f.Headline = "pod " + scaledown.PodName(first.Pod) + " fits on no other node: " + check.Cut(scaledown.ReasonText(first.Reasons[0]), 90)
-	f.Remedies = a.FitFixes(first)
-	scaledown.NameNoFit(&f, first)
-	if first.Reasons[0].Check == placement.HostPorts {
-		f.Remedies = []report.Remedy{a.InTemplate(first.Pod, nil, report.Remedy{Summary: fmt.Sprintf("Run fewer replicas of %s, or remove the hostPort, which allows only one pod per node.", scaledown.WorkloadName(first.Pod)),
-			Cautions: report.Warn(report.CautionReverted, "If an operator manages the workload, make the change there.")})}
+	return report.PodsFitNowhere
+}
+
+// needConfidence is proven only if no order of placing the pods gives another result, and the autoscaler gets as far as trying.
+func (a *Node) needConfidence() report.Confidence {
+	fixed := []placement.ConstraintKind{placement.ByTaint, placement.ByNodeAffinity, placement.ByVolume, placement.ByHostPort}
+	if len(a.verdict.Holds) > 0 || slices.ContainsFunc(a.verdict.Need.All, func(c placement.Constraint) bool { return !slices.Contains(fixed, c.Kind) }) {
+		return report.Likely
 	}
-	return []report.Finding{f}
+	return report.Proven
+}
+
+// emptiedNodeCounts: some releases keep the node that they would remove in their simulation. A topology spread then counts it as a
+// domain without pods, so that no other node may take a second one.
+func (a *Node) emptiedNodeCounts(f *report.Finding) {
+	if !a.verdict.EmptiedNodeCounts {
+		return
+	}
+	pod, key := a.verdict.Need.Pod, a.verdict.Need.Constraint.Key
+	f.Reason = "EmptiedNodeCounts"
+	f.Summary += " Its topology spread counts the emptied node as a domain with 0 pods, so another pod on any other node exceeds maxSkew."
+	f.Figures = append(f.Figures, report.FigureCause.Row("Cluster Autoscaler's simulation counts the emptied node as a domain with 0 pods."))
+	remedy := report.Remedy{Summary: "Set nodeTaintsPolicy: Honor in the topology spread constraint of " + f.Key + ".", Effect: "the drained node no longer counts as a topology domain"}
+	if a.EmptiedNode() == autoscaler.Stays {
+		remedy.Summary = "Upgrade Cluster Autoscaler to 1.32.3 or later, and set nodeTaintsPolicy: Honor in the topology spread constraint of " + f.Key + " for later versions."
+		remedy.Warn(report.CautionNote, "A managed Cluster Autoscaler is upgraded with the cluster.")
+	} else {
+		remedy = a.InTemplate(pod, scaledown.SpreadPatch(pod, key, "nodeTaintsPolicy", corev1.NodeInclusionPolicyHonor), remedy)
+	}
+	f.Remedies = append(f.Remedies, remedy)
+}
+
+// confinedByVolume names the volume that ties the pod to its zone or to the node.
+func (a *Node) confinedByVolume(f *report.Finding) {
+	pod, key := a.verdict.Need.Pod, a.verdict.Need.Constraint.Key
+	place := cmp.Or(check.Cut(a.State.Node.Labels[key], 100), "its zone")
+	f.Headline = check.Headline(fmt.Sprintf("a volume confines pod %s to %s, where no other node fits", scaledown.PodName(pod), place))
+	f.Remedies = []report.Remedy{{Summary: fmt.Sprintf("Keep the node, or free capacity on another node in %s.", place),
+		Cautions: report.Warn(report.CautionPrecondition, "Moving to another zone needs a new volume and a copy of the data.")}}
+	if key == corev1.LabelHostname {
+		place, f.Reason, f.ShortFix = a.State.Name(), "LocalVolume", "move the local volume"
+		f.Headline = check.Headline(fmt.Sprintf("pod %s cannot move: only this node has its volume", scaledown.PodName(pod)))
+		f.Remedies = []report.Remedy{{Summary: "Keep the node. Only if the data is disposable, delete the PersistentVolumeClaim and the pod: the next pod gets a new volume on another node.",
+			Cautions: report.Warn(report.CautionDataLoss, "The volume's data is lost. Make sure first that it is replicated or backed up.")}}
+	}
+	for _, v := range a.VolumesOf(pod) {
+		if v.Spec.NodeAffinity != nil && f.Key == "" {
+			f.Key = v.Name
+			f.Summary += fmt.Sprintf(" Volume %s can be attached in %s only.", v.Name, place)
+			f.Because = slices.Insert(f.Because, 0, report.Evidence{Source: "api:persistentvolumes/" + v.Name, Field: "spec.nodeAffinity", Value: place, Means: "where the volume is"})
+		}
+	}
 }

@@ -1,12 +1,13 @@
 package autoscaler
 
 import (
-	appsv1 "k8s.io/api/apps/v1"
+	"slices"
+
 	corev1 "k8s.io/api/core/v1"
-	policyv1 "k8s.io/api/policy/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -18,6 +19,8 @@ type Node struct {
 	*scaledown.Node
 	Cluster
 	*scaledown.Membership
+	// verdict is what the findings describe.
+	verdict *placement.GroupVerdict
 	// held are the pods that hold the node, with every rule that does. It stays
 	// empty where the pods are not known.
 	held []heldPod
@@ -29,12 +32,13 @@ func (c Cluster) NodeOf(n *scaledown.Node) *Node {
 	if membership == nil {
 		return nil
 	}
-	a := &Node{Node: n, Cluster: c, Membership: membership}
-	objects := a.objects()
-	for _, pod := range n.State.Pods {
-		if blockers := autoscaler.Holds(pod, a.Settings, objects, c.At); len(blockers) > 0 {
-			a.held = append(a.held, heldPod{pod, blockers})
+	a := &Node{Node: n, Cluster: c, Membership: membership, verdict: membership.Verdict()}
+	for _, h := range slices.Concat(a.verdict.Holds, a.verdict.Expired) {
+		i := slices.IndexFunc(a.held, func(held heldPod) bool { return held.pod == h.Pod })
+		if i < 0 {
+			i, a.held = len(a.held), append(a.held, heldPod{pod: h.Pod})
 		}
+		a.held[i].blockers = append(a.held[i].blockers, h.Blocker)
 	}
 	return a
 }
@@ -49,21 +53,6 @@ type heldPod struct {
 func (a *Node) Goes() bool {
 	_, _, ok := autoscaler.TaintOf(a.State.Node, autoscaler.ToBeDeletedTaint)
 	return ok
-}
-
-// objects are those that the autoscaler's rules look up, as far as they are known.
-func (a *Node) objects() autoscaler.Objects {
-	var o autoscaler.Objects
-	if a.PDBsErr == nil {
-		o.PDBs = func(p *corev1.Pod) []*policyv1.PodDisruptionBudget { return a.Matching.Matching(p) }
-	}
-	if sets, err := a.Snap.ReplicaSets(); err == nil && a.Snap.Partial("cluster/replicasets.json") == nil {
-		o.HasReplicaSet = scaledown.LookUp(sets, func(s *appsv1.ReplicaSet) (string, string) { return s.Namespace, s.Name })
-	}
-	if sets, err := a.Snap.DaemonSets(); err == nil && a.Snap.Partial("cluster/daemonsets.json") == nil {
-		o.HasDaemonSet = scaledown.LookUp(sets, func(s *appsv1.DaemonSet) (string, string) { return s.Namespace, s.Name })
-	}
-	return o
 }
 
 // heldBy are the pods that a rule holds, each with what it says.
@@ -88,9 +77,10 @@ func podNames(pods []heldPod) []string {
 	return out
 }
 
-// Held: a pod on the node may not be moved by the autoscaler's rules.
-func (a *Node) Held() bool {
-	return len(a.heldBy(func(b autoscaler.Blocker) bool { return !b.Over })) > 0
+// needed marks a finding as the reason for which the node stays whatever blocks it.
+func needed(f report.Finding) []report.Finding {
+	f.Title = "Needed"
+	return []report.Finding{f}
 }
 
 // kept is the subject with the confidence that it is the autoscaler's at all.

@@ -2,6 +2,7 @@ package autoscaler
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/scaledown"
@@ -12,17 +13,13 @@ import (
 // Rules names the rules that answers about node groups follow.
 const Rules = "cluster-autoscaler 1.36 rules"
 
-// Bounds are what holds for a group as a whole: what stops it, or how many
-// nodes may go.
-func (c Cluster) Bounds(g autoscaler.Group) []report.Finding {
+// Bounds are what holds for the groups of one node pool as a whole: what stops them, or how many nodes may go.
+func (c Cluster) Bounds(groups []*autoscaler.Group) []report.Finding {
 	c.NoteAutoscaler()
 	c.Gaps.AddError("cluster/events.json", c.EventsErr, "a scale-down cooldown after a scale-up or a failed scale-down cannot be detected", "collect events (list) of all namespaces")
 	var out []report.Finding
 	if f, ok := c.scaleDownOff(); ok {
 		out = append(out, f)
-	}
-	if atMinimum(g) {
-		out = append(out, c.groupMinSize(g))
 	}
 	if f, ok := c.pausing(); ok {
 		out = append(out, f)
@@ -30,8 +27,13 @@ func (c Cluster) Bounds(g autoscaler.Group) []report.Finding {
 	if f, ok := c.clusterUnhealthy(); ok {
 		out = append(out, f)
 	}
-	if len(out) == 0 {
-		out = append(out, c.groupOpen(g))
+	open := len(out) == 0
+	for _, g := range groups {
+		if atMinimum(*g) {
+			out = append(out, c.groupMinSize(*g))
+		} else if open {
+			out = append(out, c.groupOpen(*g))
+		}
 	}
 	return out
 }
@@ -56,30 +58,121 @@ func (c Cluster) groupOpen(g autoscaler.Group) report.Finding {
 	return f
 }
 
-// Members are the findings of the nodes that are tied to the group, folded. find applies all rules to one node.
-func (c Cluster) Members(g *autoscaler.Group, find func(*scaledown.Node) []report.Finding) []report.Finding {
+// NodeGroup has the bounds of the groups of one node pool, the folded findings of their nodes, and their forecast. find applies all rules
+// to one node.
+func (c Cluster) NodeGroup(name string, groups []*autoscaler.Group, find func(*scaledown.Node) []report.Finding) scaledown.PoolResult {
+	result := scaledown.PoolResult{Findings: c.Bounds(groups)}
 	c.Gaps.AddError("cluster/nodes.json", c.NodesErr, "which nodes are in the node group is not known", "list nodes")
 	c.Gaps.AddError("cluster/pods.json", c.PodsErr, "pods that block scale-down are unknown", "collect pods (list) of all namespaces")
 	if c.TooManyTies(c.Autoscaler().Status.Groups) {
-		c.Gaps.AddText("nodes of node group "+check.Cut(g.Name, 200), "there are too many nodes and node groups to match", "node-level blockers are unknown; explain a single node", "")
-		return nil
+		c.Gaps.AddText("nodes of node group "+check.Cut(name, 200), "there are too many nodes and node groups to match", "node-level blockers are unknown; explain a single node", "")
+		return result
 	}
-	var found []report.Finding
-	members := int64(0)
+	subject := GroupSubject(*groups[0])
+	if len(groups) > 1 {
+		subject.Name = check.Cut(name, 250)
+	}
+	var tally scaledown.Tally
+	var members []*Node
+	var decisive, moot []report.Finding
+	complete := c.NodesErr == nil && c.PodsErr == nil
+	for _, g := range groups {
+		nodes := c.members(g)
+		members, complete = append(members, nodes...), complete && int64(len(nodes)) >= g.Health.Total
+	}
+	for _, a := range members {
+		found := find(a.Node)
+		if summary := a.Summary(found); summary != nil {
+			a.count(&tally, *summary, found)
+		} else {
+			complete = false
+		}
+		d, m := a.ofGroup(found)
+		decisive, moot = append(decisive, d...), append(moot, m...)
+	}
+	tally.Sort(decisive)
+	result.Findings = append(result.Findings, scaledown.FoldFor(subject, append(decisive, moot...))...)
+	if complete && len(members) > 0 {
+		result.Summary, result.Blocking = tally.Summary()
+		c.forecast(&result, subject, members)
+		weighMinimum(result.Findings, members)
+	}
+	return result
+}
+
+func (c Cluster) members(g *autoscaler.Group) (out []*Node) {
 	for _, node := range c.Nodes {
 		n := c.Cluster.NodeOf(node)
-		if a := n.Autoscaled(); a == nil || a.Group != g {
-			continue
-		}
-		members++
-		for _, f := range find(n) {
-			if f.Subject.Kind != "ClusterAutoscaler" && f.Code != report.CAMinSize { // Bounds reports those
-				found = append(found, f)
-			}
+		if a := n.Autoscaled(); a != nil && a.Group == g {
+			out = append(out, c.NodeOf(n))
 		}
 	}
-	if members < g.Health.Total {
-		c.Gaps.AddText("nodes of node group "+check.Cut(g.Name, 200), fmt.Sprintf("the status counts %d, and %d were identified by provider ID or labels", g.Health.Total, members), "blockers on the other nodes are unknown", "")
+	if int64(len(out)) < g.Health.Total {
+		c.Gaps.AddText("nodes of node group "+check.Cut(g.Name, 200), fmt.Sprintf("the status counts %d, and %d were identified by provider ID or labels", g.Health.Total, len(out)), "blockers on the other nodes are unknown", "")
 	}
-	return scaledown.FoldFor(GroupSubject(*g), found)
+	return out
+}
+
+// ofGroup selects the node's findings for the report of its group. moot are the blockers of a node that is needed regardless.
+func (a *Node) ofGroup(found []report.Finding) (decisive, moot []report.Finding) {
+	for _, f := range found {
+		ofBounds := f.Subject.Kind == "ClusterAutoscaler" || f.Code == report.CAMinSize && f.Reason == ""
+		switch {
+		case ofBounds, f.Code == report.ProbablyRemovable, f.Code == report.CACooldown: // the forecast stands for the nodes that can go
+		case f.Code.Has(report.Liftable) && a.verdict.Needed() && !a.State.Node.Spec.Unschedulable:
+			f.Severity, f.Role = report.Info, report.RoleContext
+			moot = append(moot, f)
+		default:
+			decisive = append(decisive, f)
+		}
+	}
+	return decisive, moot
+}
+
+// weighMinimum withdraws the advice to lower the minimum size of a group whose nodes are all needed for their pods.
+func weighMinimum(findings []report.Finding, members []*Node) {
+	for i, f := range findings {
+		frees := func(a *Node) bool { return GroupSubject(*a.Group) == f.Subject && !a.neededByPods() }
+		if f.Code == report.CAMinSize && f.Reason == "" && !slices.ContainsFunc(members, frees) {
+			findings[i].Severity = report.Info
+			findings[i].Remedies = []report.Remedy{{Summary: "No change is needed: the pods keep every node with a lower minimum size too."}}
+		}
+	}
+}
+
+// forecast adds where the group settles, and a finding if nodes can be removed.
+func (c Cluster) forecast(result *scaledown.PoolResult, subject report.Subject, members []*Node) {
+	summary, s := result.Summary, scaledown.GroupsOf(c.Cluster).Settlement()
+	removed := map[string]bool{}
+	for _, command := range s.Commands {
+		for _, n := range command.Removed {
+			removed[n.Name()] = true
+		}
+	}
+	var left scaledown.Tally
+	var names []string
+	for i, v := range summary.Nodes {
+		if !removed[v.Name] {
+			left.Add(v, members[i].cores())
+		}
+		if v.Verdict == report.FateDeleted {
+			names = append(names, v.Name)
+		}
+	}
+	if summary.Bounded = s.Bounded; s.Simulated && !s.Bounded {
+		summary.Settled = new(left.Size())
+	}
+	if len(names) == 0 {
+		return
+	}
+	first := members[slices.IndexFunc(summary.Nodes, func(v report.NodeVerdict) bool { return v.Name == names[0] })]
+	_, setting := first.Unneeded()
+	f := report.NewFinding(report.ProbablyRemovable, report.Likely, subject,
+		fmt.Sprintf("No known blocker applies to %s of node group %s, each taken alone: %s.", check.Plural(len(names), "node"), subject.Name, scaledown.Some(names)),
+		c.groupField(*first.Group, "scaleDown.candidates", fmt.Sprint(first.Group.ScaleDown.Candidates), "nodes that it found unneeded"), setting)
+	f.Headline = "no known blocker on " + check.Plural(len(names), "node")
+	result.Findings = append(result.Findings, f)
+	if summary.Settled != nil && summary.Settled.Nodes < summary.Now.Nodes {
+		result.Blocking = nil // which nodes a fix frees depends on where the pods of the removed ones go; plan simulates that
+	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -23,7 +24,6 @@ type podFix struct {
 func (a *Node) podsFinding(code report.Code, confidence report.Confidence, headline, summary string, pods []heldPod, proof func(heldPod) report.Evidence, fix func(heldPod) podFix) report.Finding {
 	f := report.NewFinding(code, check.Weaker(confidence, a.Belongs), a.Subject(), summary)
 	f.Headline, f.Reason, f.Key = headline, report.Reason(pods[0].blockers[0].Reason), scaledown.WorkloadName(pods[0].pod)
-	f.Explains = []report.Code{report.PodsFitNowhere} // the autoscaler looks for places only once no pod blocks
 	for _, h := range pods[:min(len(pods), scaledown.MostPods)] {
 		f.Because = append(f.Because, proof(h))
 	}
@@ -34,6 +34,9 @@ func (a *Node) podsFinding(code report.Code, confidence report.Confidence, headl
 
 // fixAll is one remedy for all pods, because the node stays as long as one of them blocks.
 func (a *Node) fixAll(pods []heldPod, fixOne func(heldPod) podFix) report.Remedy {
+	if i := slices.IndexFunc(pods, asksToFinish); i >= 0 {
+		return report.Remedy{Summary: fmt.Sprintf("Wait for pod %s to complete. It asks not to be evicted, and would lose its work.", scaledown.PodName(pods[i].pod)), Short: "wait for the pod to complete"}
+	}
 	var all report.Remedy
 	var annotations []scaledown.PodAnnotation
 	for _, h := range pods {
@@ -54,10 +57,17 @@ func (a *Node) fixAll(pods []heldPod, fixOne func(heldPod) podFix) report.Remedy
 	return a.Annotate(annotations, all)
 }
 
+// asksToFinish reports whether the pod is protected and ends by itself, as that of a Job does.
+func asksToFinish(h heldPod) bool {
+	return h.blockers[0].Reason == autoscaler.OnCompletion || h.pod.Annotations[autoscaler.SafeToEvict] == "false" && scaledown.ControllerOf(h.pod).Exists() && scaledown.RunsToCompletion(h.pod)
+}
+
 // blocksTwice reports whether several rules hold the pod that the annotation safe-to-evict overrules.
 func (a *Node) blocksTwice(pod *corev1.Pod) bool {
 	i := slices.IndexFunc(a.held, func(h heldPod) bool { return h.pod == pod })
-	return i >= 0 && len(slices.DeleteFunc(slices.Clone(a.held[i].blockers), func(b autoscaler.Blocker) bool { return b.Over || b.Reason == autoscaler.NotEnoughPDB })) > 1
+	return i >= 0 && len(slices.DeleteFunc(slices.Clone(a.held[i].blockers), func(b autoscaler.Blocker) bool {
+		return b.Over || b.PDB != nil || b.Reason == placement.SeveralPDBs
+	})) > 1
 }
 
 // allowEviction lets the autoscaler take a pod with its node whatever it is.

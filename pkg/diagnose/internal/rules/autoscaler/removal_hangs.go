@@ -13,6 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -21,16 +22,11 @@ func init() {
 	removalRule(func(a *Node) []report.Finding { return []report.Finding{removedByAutoscaler(a)} }, report.AlreadyDisrupting)
 }
 
-// lateRemoval is after how long a node that the Cluster Autoscaler removes should be
-// gone: it gives pods 10 min to end (--max-graceful-termination-sec), and the provider
-// takes the rest.
-const lateRemoval = 30 * time.Minute
-
 // hangs: the node was chosen long ago, and is neither gone nor let go.
 func (a *Node) hangs() []report.Finding {
 	taint, since, ok := autoscaler.TaintOf(a.State.Node, autoscaler.ToBeDeletedTaint)
 	age := a.At.Sub(since)
-	if !ok || since.IsZero() || age < lateRemoval {
+	if !ok || since.IsZero() || age < placement.LateRemoval {
 		return nil
 	}
 	if silentSince(a.State.Node, since) {
@@ -115,7 +111,7 @@ func (c Cluster) Removed(node string) bool {
 			continue
 		}
 		_, since, ok := autoscaler.TaintOf(n.Node, autoscaler.ToBeDeletedTaint)
-		return ok && !since.IsZero() && c.At.Sub(since) >= lateRemoval && silentSince(n.Node, since)
+		return ok && !since.IsZero() && c.At.Sub(since) >= placement.LateRemoval && silentSince(n.Node, since)
 	}
 	return false
 }

@@ -12,28 +12,57 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Verdict is the verdict on a node of the Cluster Autoscaler's that nothing
-// known keeps. It is never more than likely: what it found last is in its memory.
-func (a *Node) Verdict(found []report.Finding) []report.Finding {
-	holds := func(f report.Finding) bool {
-		return f.Code != report.BarePodLost && f.Code != report.DoNotDisruptIgnored && !(f.Code == report.CASystemPodWithoutPDB && f.Severity == report.Info)
+// Conclude completes what all rules found of the node. That it can be removed is never more than likely: what the autoscaler found
+// last is in its memory.
+func (a *Node) Conclude(found []report.Finding) []report.Finding {
+	v := a.verdict
+	if a.Considered() == nil {
+		return found
 	}
-	known := a.NodesErr == nil && a.PodsErr == nil && a.PDBsErr == nil && a.EventsErr == nil
-	if a.Goes() || !known || a.Belongs == report.Possible || a.Group != nil && a.Group.Room() <= 0 || slices.ContainsFunc(found, holds) {
-		return nil
+	for i, f := range found {
+		switch {
+		case f.Code == report.CACooldown && a.removable(found):
+			found[i].State = "can go"
+		case f.Code == report.CACooldown && !v.Barred(placement.Overdue) && v.Kept():
+			found[i].Role = report.RoleContext // the node stays after the wait too
+		case f.Code == report.CASystemPodWithoutPDB && f.Severity == report.Info && (v.Kept() || a.EventsErr == nil && v.Removable()):
+			found[i].Role = report.RoleContext // it has timed out, and another finding decides
+		case v.Needed() && f.Code.Has(report.Liftable) && !f.Code.Has(report.BlocksEviction) && f.Subject.Kind == "Node":
+			found[i].Severity, found[i].Role = report.Info, report.RoleContext // lifting it frees nothing, and no drain waits for it
+		}
 	}
-	answer := a.Elsewhere()
-	if len(answer.Pods) > 0 && answer.Outcome != placement.ProbablyRemovable {
-		return nil
+	switch {
+	case check.Has(found, report.CACooldown) && (v.Removable() || v.Barred(placement.Overdue)):
+	case v.Barred(placement.Overdue):
+		return append(found, a.overdue())
+	case v.Barred(placement.NotACandidate):
+		return append(found, a.notACandidate())
+	case a.removable(found) && a.EventsErr == nil && !check.Has(found, report.CAUnready):
+		return append(found, a.probablyRemovable())
+	case !v.Kept() && len(v.Doubts) > 0 && !slices.ContainsFunc(v.Doubts, isUnread):
+		return append(found, a.notSimulated(v.Doubts[0]))
 	}
+	return found
+}
+
+// removable: the verdict removes the node, and neither a failed attempt nor a stuck drain says otherwise.
+func (a *Node) removable(found []report.Finding) bool {
+	return a.verdict.Removable() && !slices.ContainsFunc(found, func(f report.Finding) bool {
+		return f.Severity != report.Info && f.Code != report.CAUnready && f.Code != report.BarePodLost && f.Code != report.DoNotDisruptIgnored
+	})
+}
+
+// isUnread reports whether a doubt is about a list, which a gap names.
+func isUnread(d placement.Doubt) bool {
+	return d.Why == placement.DoubtNodes || d.Why == placement.DoubtPods || d.Why == placement.DoubtPDBs
+}
+
+func (a *Node) probablyRemovable() report.Finding {
 	length, setting := a.Unneeded()
-	if f, late := a.overdue(length, setting); late {
-		return []report.Finding{f}
-	}
 	what, headline := "it has no pod to move", "the node is empty and has no known blocker"
 	var because []report.Evidence
 	var sum string
-	if moves := answer.Moves; len(moves) > 0 {
+	if moves := a.verdict.Moves; len(moves) > 0 {
 		fits := check.Verb(len(moves), "its pod fits", fmt.Sprintf("its %d pods fit", len(moves))) + " elsewhere"
 		what, headline = fits+" ("+scaledown.MovesText(moves)+")", "no known blocker, and "+fits
 		because, sum = scaledown.MovesEvidence(moves)
@@ -44,22 +73,43 @@ func (a *Node) Verdict(found []report.Finding) []report.Finding {
 	}
 	f := report.NewFinding(report.ProbablyRemovable, confidence, a.Subject(),
 		fmt.Sprintf("No known blocker applies to %s: %s, %s Cluster Autoscaler will probably remove it once it has been unneeded for %s.", "node "+a.State.Name(), what, group, scaledown.Span(length)), append(because, setting, a.Tie)...)
-	f.Headline, f.Arithmetic = headline, sum
+	f.Headline, f.Arithmetic, f.Figures = headline, sum, a.overruled()
 	if a.Group == nil {
 		f.Headline += ", unless its group is at minimum size"
 	}
-	return []report.Finding{f}
+	if _, _, marked := autoscaler.TaintOf(a.State.Node, autoscaler.DeletionCandidateTaint); !marked && a.Writes() && a.Status.ScaleDown.Status != "" {
+		f.Figures = append(f.Figures, report.Figure{Name: "note", Text: "Cluster Autoscaler has not marked the node as a candidate. Other candidates, or a setting that the cluster does not show, may keep it."})
+	}
+	return f
+}
+
+// overruled notes that the autoscaler's taint was believed over the settings.
+func (a *Node) overruled() []report.Figure {
+	if !a.verdict.Overruled {
+		return nil
+	}
+	return []report.Figure{{Name: "note", Text: "The known settings would keep the node, but Cluster Autoscaler has marked it. Pass its real settings in --autoscaler-args."}}
+}
+
+func (a *Node) notSimulated(d placement.Doubt) report.Finding {
+	why, proof := string(d.Why), a.Tie
+	if d.Pod != nil {
+		why, proof = "pod "+scaledown.PodName(d.Pod)+": "+why, scaledown.PodField(d.Pod, "spec.nodeName", a.State.Name(), string(d.Why))
+	}
+	f := report.NewFinding(report.ShrinkBlockerUnknown, report.Possible, a.Subject(),
+		fmt.Sprintf("No known blocker applies to node %s, but whether its pods fit on other nodes is not known: %s.", a.State.Name(), why), proof)
+	f.Reason, f.Headline = "NotSimulated", "no known blocker, but the pods' new places were not simulated"
+	f.Figures = []report.Figure{report.FigureCause.Row(check.Sentence(why) + ".")}
+	return f
 }
 
 // overdue: the node has been a candidate for far longer than it needs to be, and nothing known holds it, so waiting does not help.
-func (a *Node) overdue(length time.Duration, setting report.Evidence) (report.Finding, bool) {
-	taint, since, ok := autoscaler.TaintOf(a.State.Node, autoscaler.DeletionCandidateTaint)
+func (a *Node) overdue() report.Finding {
+	taint, since, _ := autoscaler.TaintOf(a.State.Node, autoscaler.DeletionCandidateTaint)
 	age := a.Snap.Manifest().CapturedAt.Sub(since) // a later --at does not show that nothing happened
+	length, setting := a.Unneeded()
 	if autoscaler.Unready(a.State.Node) != "" {
 		length = max(length, a.Settings.UnreadyTime)
-	}
-	if !ok || since.IsZero() || age < length+lateRemoval {
-		return report.Finding{}, false
 	}
 	f := report.NewFinding(report.ShrinkBlockerUnknown, report.Likely, a.Subject(),
 		fmt.Sprintf("%s has been unneeded since %s, for %s instead of %s. No known blocker applies, but Cluster Autoscaler does not remove it.", a.Title(), check.UTC(since), scaledown.Span(age), scaledown.Span(length)),
@@ -68,5 +118,43 @@ func (a *Node) overdue(length time.Duration, setting report.Evidence) (report.Fi
 	f.Headline = fmt.Sprintf("unneeded for %s, but scale-down was due after %s", scaledown.Span(age.Truncate(time.Minute)), scaledown.Span(length))
 	f.Figures = []report.Figure{report.FigureCause.Row("No blocker shows in the cluster; Cluster Autoscaler does not act.")}
 	f.Remedies = []report.Remedy{{Summary: "Search the Cluster Autoscaler log for the node. Check that its version matches the cluster's, and whether the node group overrides the unneeded time.", Steps: a.Logs()}}
-	return f, true
+	return f
+}
+
+// notACandidate: the simulation removes the node, and the autoscaler has long said that it finds none to remove.
+func (a *Node) notACandidate() report.Finding {
+	down := a.Status.ScaleDown
+	age := scaledown.Span(a.Snap.Manifest().CapturedAt.Sub(down.Since).Truncate(time.Minute))
+	f := report.NewFinding(report.ShrinkBlockerUnknown, report.Likely, a.Subject(),
+		fmt.Sprintf("No known blocker applies to node %s, but Cluster Autoscaler has reported no candidates since %s.", a.State.Name(), check.UTC(down.Since)),
+		report.Evidence{Source: a.StatusSource(), Field: "status.clusterWide.scaleDown.status", Value: down.Status, Means: "since " + check.UTC(down.Since)}, a.Tie)
+	f.Reason, f.State, f.Role, f.ShortFix = report.Reason(placement.NotACandidate), "stays", report.RoleCause, "read the autoscaler's log"
+	f.Headline = "no known blocker, but Cluster Autoscaler has had no candidates for " + age
+	cause, fix := "A setting that the cluster does not show may keep the node, such as "+a.likelySetting()+".", "Look up the autoscaler's settings at your provider, and pass them in --autoscaler-args. Its log names the reason for each node."
+	if g := a.Unfilled(); g != nil {
+		f.Reason, f.Key = "TargetSizeMismatch", check.Cut(g.Name, 200)
+		f.Headline = fmt.Sprintf("a node group's target size is %d, but it has %s", g.Target, check.Plural(g.Health.Total, "node"))
+		f.Because = append(f.Because, a.groupField(*g, "health.cloudProviderTarget", fmt.Sprint(g.Target), fmt.Sprintf("%d nodes are registered, and no scale-up is in progress", g.Health.Total)))
+		cause = fmt.Sprintf("If Cluster Autoscaler cannot correct the target of %s, it skips scale-down. It has had no candidates for %s.", f.Key, age)
+		fix = `Search the Cluster Autoscaler log for "Failed to fix node group sizes". Set the group's size at the provider to its number of nodes, or restart the autoscaler.`
+	}
+	f.Summary, f.Figures = f.Summary+" "+cause, []report.Figure{report.FigureCause.Row(cause)}
+	f.Remedies = []report.Remedy{{Summary: fix, Steps: a.Logs()}}
+	return f
+}
+
+// likelySetting is the first flag whose other value would keep the node.
+func (a *Node) likelySetting() string {
+	strict := a.Settings
+	strict.SkipLocalStorage = true
+	for _, pod := range a.verdict.Pods {
+		if len(autoscaler.Holds(pod, strict, autoscaler.Objects{}, a.At)) > 0 {
+			return "--" + autoscaler.FlagSkipLocalStorage + "=true, for pod " + scaledown.PodName(pod)
+		}
+	}
+	if len(a.verdict.Expired) > 0 {
+		return "a longer --" + autoscaler.FlagSystemPodTimeout
+	}
+	u := a.verdict.Utilization
+	return fmt.Sprintf("a --%s below the node's %s", u.ThresholdFlag, share(u.Ratio))
 }

@@ -2,11 +2,13 @@ package drain
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	policyv1 "k8s.io/api/policy/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -18,7 +20,7 @@ func init() { nodeRule(evictionRefused, report.PDBBlocks, report.SeveralPDBs) }
 func (n *Node) Refused() []report.Finding {
 	var out []report.Finding
 	pods := map[*policyv1.PodDisruptionBudget][]string{}
-	for _, h := range n.Plan().Held {
+	for _, h := range n.Budgeted() {
 		name := h.Pod.Namespace + "/" + h.Pod.Name
 		if !h.Several() {
 			pods[h.PDBs[0]] = append(pods[h.PDBs[0]], name)
@@ -38,16 +40,28 @@ func (n *Node) Refused() []report.Finding {
 		f.Key = strings.Join(names, ",")
 		f.Remedies = []report.Remedy{{Summary: "Make only one PodDisruptionBudget select the pod: narrow the selectors, or delete all but one of " + scaledown.Some(names) + ".",
 			Steps: change.Inspect(h.Pod.Namespace, "get", "poddisruptionbudgets"), Effect: "the remaining PodDisruptionBudget then decides"}}
-		if len(out) < scaledown.MostPods {
+		if n.Considered() != nil { // a blocker of the node, whose fix is simulated
+			f.Subject, f.Headline = n.Subject(), check.Headline(fmt.Sprintf("%d PodDisruptionBudgets select pod %s, so it cannot be evicted", len(h.PDBs), name))
+			f.Remedies = append(scaledown.DropDuplicates(h.PDBs), f.Remedies...)
+		}
+		told := slices.ContainsFunc(out, func(other report.Finding) bool { return other.Subject == f.Subject && other.Key == f.Key })
+		if !told && len(out) < scaledown.MostPods {
 			out = append(out, f)
 		}
 	}
 	for i := 0; i < len(n.PDBs) && len(pods) > 0; i++ {
 		if held := pods[&n.PDBs[i]]; len(held) > 0 {
-			out = append(out, n.Blocks(&n.PDBs[i], held, ""))
+			out = append(out, n.Blocks(&n.PDBs[i], held, n.policyIgnored(&n.PDBs[i])))
 		}
 	}
 	return out
+}
+
+func (n *Node) policyIgnored(pdb *policyv1.PodDisruptionBudget) string {
+	if n.Considered() == nil || !scaledown.AlwaysAllow(pdb) {
+		return ""
+	}
+	return "; Cluster Autoscaler ignores unhealthyPodEvictionPolicy"
 }
 
 // evictionRefused: on a node that is not Karpenter's the eviction API refuses pods by their PodDisruptionBudgets,

@@ -11,10 +11,10 @@ import (
 
 func init() { nodeRule(volumeZone, report.VolumeZone) }
 
-// volumeZone: a volume keeps a pod in its zone. Nodes elsewhere pass every other check, and those in the zone fail one. For Karpenter's
-// nodes the simulation of consolidation says so.
+// volumeZone: a volume keeps a pod in its zone. Nodes elsewhere pass every other check, and those in the zone fail one. For the nodes
+// of an autoscaler its own simulation says so.
 func volumeZone(n *Node) []report.Finding {
-	if !n.NotKarpenters() {
+	if !n.NotKarpenters() || n.Considered() != nil {
 		return nil
 	}
 	answer := n.Elsewhere()

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/api/resource"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/scaledown"
@@ -86,19 +85,19 @@ func (p *Pool) floorFact(pool *floor.Pool, f floor.Floor) report.NodeFloor {
 	switch f.By {
 	case floor.Requests:
 		fact.Of = string(f.Resource)
-		need := readable(f.Resource, f.Need)
+		need := scaledown.Readable(f.Resource, f.Need)
 		if f.Resource == corev1.ResourcePods {
 			fact.Arithmetic = check.Plural(len(f.Pods), "pod") + holding(f.Bound, "take", func(n int64) string { return scaledown.Thousandths(f.Resource, n) })
 			fact.Because = largest(pool, f.Resource)
 			break
 		}
-		fact.Arithmetic = fmt.Sprintf("%s requested by %s%s", need, check.Plural(len(f.Pods), "pod"), holding(f.Bound, "leave", func(n int64) string { return readable(f.Resource, n) }))
+		fact.Arithmetic = fmt.Sprintf("%s requested by %s%s", need, check.Plural(len(f.Pods), "pod"), holding(f.Bound, "leave", func(n int64) string { return scaledown.Readable(f.Resource, n) }))
 		fact.Because = append(fact.Because, report.Evidence{Source: "api:pods", Field: "spec.containers[].resources.requests." + string(f.Resource), Value: need,
 			Means: "total requests of the pods on the NodePool's nodes that would need rescheduling"})
 		fact.Because = append(fact.Because, largest(pool, f.Resource)...)
 	case floor.LargePods:
 		fact.Of = string(f.Resource)
-		each := readable(f.Resource, f.Each)
+		each := scaledown.Readable(f.Resource, f.Each)
 		fact.Arithmetic = fmt.Sprintf("%s request %s or more each%s", check.Plural(len(f.Pods), "pod"), each, holding(f.Bound, "take", plainCount))
 		fact.Because = append(fact.Because, scaledown.PodField(first, "spec.containers[].resources.requests."+string(f.Resource), each, "one of them"))
 		fact.Because = append(fact.Because, largest(pool, f.Resource)...)
@@ -145,30 +144,10 @@ func largest(pool *floor.Pool, name corev1.ResourceName) []report.Evidence {
 		return nil
 	}
 	return []report.Evidence{{Source: "api:nodes/" + node.Node.Name, Field: "status.allocatable." + string(name), Value: check.QuantityOrNone(node.Node.Status.Allocatable, name),
-		Means: fmt.Sprintf("the largest; its DaemonSet and static pods leave %s", readable(name, room))}}
+		Means: fmt.Sprintf("the largest; its DaemonSet and static pods leave %s", scaledown.Readable(name, room))}}
 }
 
 func plainCount(n int64) string { return fmt.Sprint(n) }
-
-// readable is an amount in thousandths as a person reads it: bytes to two decimals of
-// their largest unit.
-func readable(name corev1.ResourceName, n int64) string {
-	if !scaledown.IsBytes(name) || n%1000 != 0 || n < 1<<10*1000 {
-		return scaledown.Thousandths(name, n)
-	}
-	bytes := n / 1000
-	if exact := resource.NewQuantity(bytes, resource.BinarySI).String(); len(exact) <= len("1000Gi") {
-		return exact
-	}
-	units := []string{"Ki", "Mi", "Gi", "Ti", "Pi"}
-	unit, i := float64(1<<10), 0
-	for float64(bytes) >= unit*1024 && i < len(units)-1 {
-		unit *= 1024
-		i++
-	}
-	text := fmt.Sprintf("%.2f", float64(bytes)/unit)
-	return strings.TrimSuffix(strings.TrimRight(text, "0"), ".") + units[i]
-}
 
 // workloads are the controllers of pods, by name.
 func workloads(pods []*corev1.Pod) string {

@@ -5,8 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	corev1 "k8s.io/api/core/v1"
-
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
@@ -45,13 +43,14 @@ func (n *nodeCase) causes(found []report.Finding) []scaledown.Cause {
 	for _, f := range found {
 		switch {
 		case f.Code == report.PDBBlocks:
-			add(f, n.pdbName(f.Key))
+			namespace, name, _ := strings.Cut(f.Key, "/")
+			add(f, scaledown.PDBName(f.Key, n.pdbNamed(namespace, name)))
 		case f.Code == report.SeveralPDBs:
 			add(f, "overlapping PDBs "+check.Cut(f.Key, 200))
 		case f.Code == report.PodDoNotDisrupt:
 			for _, b := range n.blocked(disruption.CheckPodDoNotDisrupt) {
 				if pod := n.PodNamed(b.Pod.Namespace, b.Pod.Name); pod != nil {
-					add(f, "karpenter.sh/do-not-disrupt on "+ownerName(pod))
+					add(f, "karpenter.sh/do-not-disrupt on "+scaledown.OwnerName(pod))
 				}
 			}
 		case f.Code == report.PodsFitNowhere && f.Reason == limitsExceeded && n.drifted():
@@ -95,30 +94,6 @@ func (n *nodeCase) poolCauses() (out []scaledown.Cause) {
 		}
 	}
 	return out
-}
-
-// pdbName groups the PodDisruptionBudgets that an operator writes by the kind of their owner.
-func (c *Cluster) pdbName(key string) string {
-	namespace, name, _ := strings.Cut(key, "/")
-	if pdb := c.pdbNamed(namespace, name); pdb != nil && len(pdb.OwnerReferences) > 0 {
-		owner := pdb.OwnerReferences[0]
-		group, _, _ := strings.Cut(owner.APIVersion, "/")
-		return check.Cut(fmt.Sprintf("PDBs of %s.%s objects", owner.Kind, group), 120)
-	}
-	return "PDB " + key
-}
-
-// ownerName groups pods that run to completion by the kind of their owner, since each has another one.
-func ownerName(pod *corev1.Pod) string {
-	if c := scaledown.ControllerOf(pod); c.Exists() && runsToCompletion(pod) {
-		return check.Cut(c.Kind, 60) + " pods in " + pod.Namespace
-	}
-	return scaledown.WorkloadName(pod)
-}
-
-// runsToCompletion reports whether evicting the pod loses its work, as with a Job or a CI runner.
-func runsToCompletion(pod *corev1.Pod) bool {
-	return pod.Spec.RestartPolicy == corev1.RestartPolicyNever || pod.Spec.RestartPolicy == corev1.RestartPolicyOnFailure || scaledown.ControllerOf(pod).Kind == "Job"
 }
 
 func (n *nodeCase) drifted() bool {

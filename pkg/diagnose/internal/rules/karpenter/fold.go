@@ -11,7 +11,7 @@ import (
 
 // ofNodes are the findings of the pool's nodes, folded, and their verdicts.
 // Rules whose codes the pool's own rules give are left to those.
-func (p *Pool) ofNodes(ofPool []report.Finding, others func(*scaledown.Node) []report.Finding, nodes *tally) []report.Finding {
+func (p *Pool) ofNodes(ofPool []report.Finding, others func(*scaledown.Node) []report.Finding, nodes *scaledown.Tally) []report.Finding {
 	var rules []check.Rule[*nodeCase]
 	for _, r := range nodeRules {
 		if !saidOfPools(r.Codes) {
@@ -30,7 +30,7 @@ func (p *Pool) ofNodes(ofPool []report.Finding, others func(*scaledown.Node) []r
 		all := slices.Concat(ofPool, ofNode)
 		verdict := n.verdict(all)
 		verdicts = append(verdicts, verdict...)
-		nodes.add(n, append(all, verdict...))
+		n.count(nodes, append(all, verdict...))
 		for _, f := range ofNode {
 			if f.Code == report.PriceUnknown {
 				verdicts = append(verdicts, f)
@@ -42,19 +42,7 @@ func (p *Pool) ofNodes(ofPool []report.Finding, others func(*scaledown.Node) []r
 			}
 		}
 	}
-	// Folding keeps the first findings of each code, which should be those of the causes that block the most nodes.
-	type example struct {
-		code      report.Code
-		key, node string
-	}
-	freeable := map[example]int{}
-	for _, b := range nodes.blocking {
-		at := example{b.Code, b.Key, b.Example}
-		freeable[at] = max(freeable[at], b.Freeable)
-	}
-	slices.SortStableFunc(found, func(a, b report.Finding) int {
-		return freeable[example{b.Code, b.Key, b.Subject.Name}] - freeable[example{a.Code, a.Key, a.Subject.Name}]
-	})
+	nodes.Sort(found)
 	return append(scaledown.FoldFor(p.Subject(), found), p.together(verdicts)...)
 }
 

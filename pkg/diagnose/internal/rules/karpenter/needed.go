@@ -106,9 +106,9 @@ func (n *nodeCase) needFinding(code report.Code, d *need) report.Finding {
 	f.Headline, f.Summary = rest, fmt.Sprintf("Consolidation keeps node %s: %s.", n.State.Name(), rest)
 	if d.Need != nil {
 		var detail string
-		f.Headline, detail = noPlaceText(d.Need)
-		f.Summary = fmt.Sprintf("Node %s cannot be deleted: in the simulation, pod %s fits on no other node (%s). %s.", n.State.Name(), scaledown.PodName(d.Pod), n.constraintsText(d.Need), check.Sentence(rest))
-		f.Because, f.Arithmetic = n.needEvidence(d.Need)
+		f.Headline, detail = scaledown.NoPlaceText(d.Need)
+		f.Summary = fmt.Sprintf("Node %s cannot be deleted: in the simulation, pod %s fits on no other node (%s). %s.", n.State.Name(), scaledown.PodName(d.Pod), scaledown.ConstraintsText(d.Need), check.Sentence(rest))
+		f.Because, f.Arithmetic = scaledown.NeedEvidence(n.Node, d.Need)
 		f.Figures = []report.Figure{report.FigureCause.Row(scaledown.Sentences(detail, check.Sentence(rest)+"."))}
 	}
 	if d.said != nil {

@@ -4,14 +4,10 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
-	podresource "k8s.io/component-helpers/resource"
 
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
-	"github.com/noderes/kubectl-noderes/pkg/kubeletstats"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -27,7 +23,7 @@ func (c *Cluster) Summary(n *scaledown.Node, found []report.Finding) *report.Nod
 func (n *nodeCase) summary(found []report.Finding, causes []scaledown.Cause) report.NodeVerdict {
 	labels := n.State.Labels()
 	out := report.NodeVerdict{Name: n.State.Name(), InstanceType: labels[corev1.LabelInstanceTypeStable], CapacityType: labels[karpenter.CapacityTypeLabel], Verdict: report.FateLeaving}
-	out.CPU, out.Memory = n.use()
+	out.CPU, out.Memory = scaledown.Use(n.Node)
 	if price, known := n.Karpenter.Price(n.State); known {
 		out.HourlyCost = &price
 	}
@@ -60,7 +56,7 @@ func (n *nodeCase) fate(out *report.NodeVerdict, found []report.Finding) report.
 	}
 	if d := n.need(); d != nil {
 		if d.Need != nil {
-			out.NeededBy, out.Constraint = scaledown.PodName(d.Pod), constraintName(d.Constraint)
+			out.NeededBy, out.Constraint = scaledown.PodName(d.Pod), scaledown.ConstraintName(d.Constraint)
 		}
 		switch {
 		case hasCode(found, report.DestinationConsolidateAfter):
@@ -89,35 +85,4 @@ func (n *nodeCase) fate(out *report.NodeVerdict, found []report.Finding) report.
 
 func hasCode(found []report.Finding, code report.Code) bool {
 	return slices.ContainsFunc(found, func(f report.Finding) bool { return f.Code == code })
-}
-
-// use is what the node has, what its pods request, and what the Metrics API measured.
-func (n *nodeCase) use() (cpu, memory report.NodeUse) {
-	if n.State.Node == nil {
-		return cpu, memory
-	}
-	if n.usage == nil {
-		n.usage = map[kubeletstats.Cgroup]corev1.ResourceList{}
-		if data, err := n.Snap.CustomList(kubeletstats.NodeMetrics); err == nil {
-			if usage, err := kubeletstats.ParseMetrics(data); err == nil {
-				n.usage = usage
-			}
-		}
-	}
-	uses := map[corev1.ResourceName]*report.NodeUse{corev1.ResourceCPU: &cpu, corev1.ResourceMemory: &memory}
-	for name, use := range uses {
-		use.Allocatable = check.CountedAmount(name, n.State.Node.Status.Allocatable[name])
-		if used, measured := n.usage[kubeletstats.Cgroup{Pod: n.State.Node.Name}][name]; measured {
-			use.Used = new(check.CountedAmount(name, used))
-		}
-	}
-	for _, pod := range n.State.Pods {
-		if facts.Active(pod) {
-			requests := podresource.PodRequests(pod, podresource.PodResourcesOptions{UseStatusResources: true})
-			for name, use := range uses {
-				use.Requested += check.CountedAmount(name, requests[name])
-			}
-		}
-	}
-	return cpu, memory
 }

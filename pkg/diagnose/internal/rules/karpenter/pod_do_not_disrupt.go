@@ -109,7 +109,7 @@ func (n *nodeCase) unprotect(pods []*corev1.Pod) []report.Remedy {
 		case !scaledown.ControllerOf(pod).Exists(): // see bare-pod-lost, which advises the annotation
 			manual = append(manual, report.Remedy{Summary: fmt.Sprintf("Run pod %s under a controller, then remove the annotation. Without a controller the pod is lost with its node.", name),
 				Effect: "this pod no longer blocks its node"})
-		case runsToCompletion(pod):
+		case scaledown.RunsToCompletion(pod):
 			manual = append(manual, report.Remedy{Summary: fmt.Sprintf("Wait for pod %s to finish: evicting it would lose its work. If such pods keep arriving, give them their own NodePool.", name)})
 		default:
 			controlled, names = append(controlled, pod), append(names, name)

@@ -27,7 +27,7 @@ func (c *Cluster) NodePool(name string, others func(*scaledown.Node) []report.Fi
 	NoteNodes(c.Cluster)
 	capacity := p.capacityFacts()
 	findings := append(check.Apply(poolRules, p), check.Apply(budgetRules, p)...)
-	nodes := &tally{blocking: map[string]*scaledown.Blocking{}, needs: map[report.PoolCause]int{}}
+	nodes := &scaledown.Tally{}
 	findings = p.withUnread(append(findings, p.ofNodes(findings, others, nodes)...))
 	summary, blocking := p.summarize(nodes)
 	return scaledown.PoolResult{UID: string(pool.UID), Findings: c.capConfidence(findings),

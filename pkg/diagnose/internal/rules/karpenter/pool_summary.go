@@ -12,49 +12,27 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// tally counts the nodes of a pool by verdict and cause.
-type tally struct {
-	report.PoolSummary
-	size     placement.Size
-	blocking map[string]*scaledown.Blocking // by name
-	needs    map[report.PoolCause]int
-}
-
-func (t *tally) add(n *nodeCase, found []report.Finding) {
+// count adds a node of Karpenter's to the tally of its pool.
+func (n *nodeCase) count(t *scaledown.Tally, found []report.Finding) {
 	if !n.State.Managed() {
 		return
 	}
 	causes := n.causes(found)
 	v := n.summary(found, causes)
-	t.Nodes = append(t.Nodes, v)
 	cpus := n.capacity("cpu")
-	t.size.Nodes, t.size.Cores = t.size.Nodes+1, t.size.Cores+cpus.AsApproximateFloat64()
-	if v.HourlyCost == nil {
-		t.size.Unpriced++
-	} else {
-		t.size.Cost += *v.HourlyCost
-	}
+	t.Add(v, cpus.AsApproximateFloat64())
 	if n.drifted() && !n.going() {
 		t.Drifted++
 	}
 	switch v.Verdict {
 	case report.FateBlocked:
-		for _, cause := range causes {
-			b := t.blocking[cause.Name]
-			if b == nil {
-				b = &scaledown.Blocking{Cause: cause}
-				t.blocking[cause.Name] = b
-			}
-			if b.Nodes++; v.Unblocked != report.FateNeeded || n.drifted() {
-				b.Freeable, b.Example = b.Freeable+1, cmp.Or(b.Example, v.Name)
-			}
-		}
+		t.Block(v.Name, causes, v.Unblocked != report.FateNeeded || n.drifted())
 	case report.FateNeeded:
 		if i := slices.IndexFunc(found, func(f report.Finding) bool { return scaledown.IsNeed(f.Code) }); i >= 0 {
-			t.needs[report.PoolCause{Code: found[i].Code, Summary: needName(found[i], v)}]++
+			t.Keep(found[i].Code, needName(found[i], v))
 		}
 	case report.FateUnknown:
-		t.needs[report.PoolCause{Code: report.ShrinkBlockerUnknown, Summary: "not known: prices or objects are missing, or not simulated"}]++
+		t.Keep(report.ShrinkBlockerUnknown, "not known: prices or objects are missing, or not simulated")
 	}
 }
 
@@ -79,42 +57,18 @@ func needName(f report.Finding, v report.NodeVerdict) string {
 }
 
 // summarize is nil where the pool's nodes are not all known.
-func (p *Pool) summarize(t *tally) (*report.PoolSummary, []scaledown.Blocking) {
-	if !p.NodesKnown() || p.PodsErr != nil || len(t.Nodes) == 0 {
+func (p *Pool) summarize(t *scaledown.Tally) (*report.PoolSummary, []scaledown.Blocking) {
+	out, blocking := t.Summary()
+	if !p.NodesKnown() || p.PodsErr != nil || len(out.Nodes) == 0 {
 		return nil, nil
 	}
-	out := t.PoolSummary
-	out.Now, out.Removed = scaledown.SizeOf(t.size), p.removals()[p.Object.Name]
+	out.Removed = p.removals()[p.Object.Name]
 	s := p.Settlement()
 	out.Bounded = s.Bounded
 	if i, found := slices.BinarySearchFunc(s.Pools, p.Object.Name, func(of placement.PoolSizes, name string) int { return cmp.Compare(of.Name, name) }); found && s.Complete() {
 		out.Settled = new(scaledown.SizeOf(s.Pools[i].Settled))
 	}
-
-	var blocking []scaledown.Blocking
-	for _, b := range t.blocking {
-		blocking = append(blocking, *b)
-	}
-	slices.SortFunc(blocking, func(a, b scaledown.Blocking) int {
-		return cmp.Or(b.Nodes-a.Nodes, severity(a.Code)-severity(b.Code), cmp.Compare(a.Name, b.Name))
-	})
-	for _, b := range blocking {
-		out.Causes = append(out.Causes, report.PoolCause{Code: b.Code, Summary: b.Name, Nodes: b.Nodes, Needed: b.Nodes - b.Freeable})
-	}
-	for cause, nodes := range t.needs {
-		cause.Nodes = nodes
-		out.Causes = append(out.Causes, cause)
-	}
-	slices.SortFunc(out.Causes[len(blocking):], func(a, b report.PoolCause) int {
-		return cmp.Or(b.Nodes-a.Nodes, cmp.Compare(a.Summary, b.Summary), cmp.Compare(a.Code, b.Code))
-	})
-	slices.SortStableFunc(blocking, func(a, b scaledown.Blocking) int { return b.Freeable - a.Freeable })
-	return &out, blocking
-}
-
-func severity(code report.Code) int {
-	entry, _ := report.Lookup(code)
-	return entry.Severity.Rank()
+	return out, blocking
 }
 
 // removals counts the NodeClaims that Karpenter disrupted, by NodePool and reason. Only the name of a deleted NodeClaim still tells

@@ -1,7 +1,6 @@
 package karpenter
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -10,10 +9,7 @@ import (
 	policyv1 "k8s.io/api/policy/v1"
 	"k8s.io/apimachinery/pkg/types"
 
-	"k8s.io/apimachinery/pkg/api/equality"
-
 	"github.com/noderes/kubectl-noderes/pkg/change"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -34,11 +30,13 @@ func severalPDBs(n *nodeCase) []report.Finding {
 	var because []report.Evidence
 	var remedies []report.Remedy
 	told := map[string]bool{}
-	for _, b := range blockers {
+	ofPods := make([][]*policyv1.PodDisruptionBudget, len(blockers))
+	for i, b := range blockers {
 		var names []string
 		for _, key := range b.PDBs {
 			names = append(names, key.String())
 			pdb := n.pdbNamed(key.Namespace, key.Name)
+			ofPods[i] = append(ofPods[i], pdb)
 			if told[key.String()] || pdb == nil || len(told) >= scaledown.MostPods {
 				continue
 			}
@@ -58,38 +56,10 @@ func severalPDBs(n *nodeCase) []report.Finding {
 	f := report.NewFinding(report.SeveralPDBs, report.Proven, n.Subject(),
 		fmt.Sprintf("%s is blocked by pods that more than one PodDisruptionBudget selects; the eviction API always rejects such pods: %s.", n.Title(), scaledown.Some(texts)), because...)
 	f.Because = append(f.Because, n.blockedEvent("multiple PDBs")...)
-	f.Remedies = append(n.dropDuplicates(blockers), remedies...)
+	f.Remedies = append(scaledown.DropDuplicates(ofPods...), remedies...)
 	f.Key = strings.Join(slices.Sorted(maps.Keys(told)), ",")
 	f.Headline = scaledown.OfPods(held, "has", "have") + " multiple PodDisruptionBudgets and cannot be evicted"
 	return []report.Finding{f}
-}
-
-// dropDuplicates keeps the strictest of PodDisruptionBudgets with the same selector. There is no such fix where the selectors differ,
-// or where an operator would recreate one.
-func (n *nodeCase) dropDuplicates(blockers []disruption.Blocker) []report.Remedy {
-	var steps change.Steps
-	var dropped, kept []string
-	for _, b := range blockers {
-		var all []*policyv1.PodDisruptionBudget
-		for _, key := range b.PDBs {
-			pdb := n.pdbNamed(key.Namespace, key.Name)
-			if pdb == nil || len(pdb.OwnerReferences) > 0 || len(all) > 0 && !equality.Semantic.DeepEqual(pdb.Spec.Selector, all[0].Spec.Selector) {
-				return nil
-			}
-			all = append(all, pdb)
-		}
-		slices.SortStableFunc(all, func(a, b *policyv1.PodDisruptionBudget) int {
-			return cmp.Compare(b.Status.DesiredHealthy, a.Status.DesiredHealthy)
-		})
-		if name := all[0].Namespace + "/" + all[0].Name; !slices.Contains(kept, name) {
-			kept = append(kept, name)
-			for _, pdb := range all[1:] {
-				steps, dropped = steps.Then(change.Delete(scaledown.PDBObject(pdb))), append(dropped, pdb.Namespace+"/"+pdb.Name)
-			}
-		}
-	}
-	return []report.Remedy{{Summary: fmt.Sprintf("Delete the duplicate %s %s.", check.Noun(len(dropped), "PodDisruptionBudget"), scaledown.Some(dropped)), Steps: steps,
-		Cautions: report.Warn(report.CautionSideEffect, fmt.Sprintf("Only %s then protects the pods, with the same selector and at least as strictly.", scaledown.Some(kept)))}}
 }
 
 func (c *Cluster) pdbNamed(namespace, name string) *policyv1.PodDisruptionBudget {

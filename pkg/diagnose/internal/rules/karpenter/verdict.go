@@ -220,9 +220,9 @@ const mostDoubts = 6
 func (n *nodeCase) undecided() []doubt {
 	v := n.outcome()
 	if d := n.need(); d != nil && d.Need != nil {
-		open := doubt{text: fmt.Sprintf("it cannot be deleted, because pod %s fits on no other node (%s); %s", scaledown.PodName(d.Pod), n.constraintsText(d.Need), n.replacementText(d))}
-		open.headline, open.detail = noPlaceText(d.Need)
-		open.evidence, open.sum = n.needEvidence(d.Need)
+		open := doubt{text: fmt.Sprintf("it cannot be deleted, because pod %s fits on no other node (%s); %s", scaledown.PodName(d.Pod), scaledown.ConstraintsText(d.Need), n.replacementText(d))}
+		open.headline, open.detail = scaledown.NoPlaceText(d.Need)
+		open.evidence, open.sum = scaledown.NeedEvidence(n.Node, d.Need)
 		return []doubt{open}
 	}
 	switch first := n.Consolidation(); {

@@ -1,10 +1,9 @@
-package karpenter
+package scaledown
 
 import (
 	"slices"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -15,26 +14,26 @@ func coveredByNeed(lead, f report.Finding) bool {
 }
 
 // FoldBlockers keeps the screen from repeating what the answer about a node covers, and from offering fixes that free nothing.
-func (c *Cluster) FoldBlockers(n *scaledown.Node, findings []report.Finding, lead int, d *check.Draft) {
-	if n == nil || !n.State.Managed() || !scaledown.Blocks(findings[lead]) {
+func FoldBlockers(blockers []Cause, findings []report.Finding, lead int, d *check.Draft) {
+	if !Blocks(findings[lead]) {
 		return
 	}
-	needed := d.Code.Has(report.Need) && scaledown.Consolidates(findings)
+	needed := d.Code.Has(report.Need) && Consolidates(findings)
 	var joined, freed bool
 	if fix := check.FixOf(d.Remedies); fix != nil && fix.Check != nil {
-		joined, freed = fix.Check.Reason == scaledown.ReasonAllBlockers, len(fix.Check.Frees) > 0
+		joined, freed = fix.Check.Reason == ReasonAllBlockers, len(fix.Check.Frees) > 0
 	}
 	for i, f := range findings {
 		settled := needed || joined || f.Code.Has(report.Need) && (freed || f.Consequence)
-		if i != lead && (coveredByNeed(findings[lead], f) || scaledown.Blocks(f) && settled) {
+		if i != lead && (coveredByNeed(findings[lead], f) || Blocks(f) && settled) {
 			findings[i].Repeats = true
 		}
 	}
 	var names []string
-	for _, cause := range c.Blockers(n, findings) {
+	for _, cause := range blockers {
 		names = append(names, cause.Name)
 	}
 	if needed && len(names) > 0 {
-		d.Figures = append(slices.Clip(d.Figures), report.Figure{Name: "note", Text: "Also blocked by " + scaledown.Some(names) + ". The node is needed regardless."})
+		d.Figures = append(slices.Clip(d.Figures), report.Figure{Name: "note", Text: "Also blocked by " + Some(names) + ". The node is needed regardless."})
 	}
 }

@@ -1,4 +1,4 @@
-package karpenter
+package scaledown
 
 import (
 	"cmp"
@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -19,36 +18,40 @@ var blockerHeadlines = map[report.Code]string{
 	report.NodeDoNotDisrupt:            "karpenter.sh/do-not-disrupt is set on %s",
 	report.ConsolidateAfterRunning:     "consolidateAfter has not elapsed on %s",
 	report.DestinationConsolidateAfter: "consolidateAfter of other nodes blocks %s",
+	report.CAPodNotSafeToEvict:         "safe-to-evict annotations on pods block %s",
+	report.CAPodWithoutController:      "pods without a known controller block %s",
+	report.CASystemPodWithoutPDB:       "kube-system pods without a PodDisruptionBudget block %s",
+	report.CALocalStorage:              "pods with local storage block %s",
 	report.PodsFitNowhere:              "spec.limits prevents the replacement of %s",
 }
 
 // DescribePool turns an answer about one of the pool's nodes into one about the pool, and adds its size.
-func DescribePool(name string, pool *report.PoolSummary, findings []report.Finding, lead int, out *check.Draft) {
+func DescribePool(about string, pool *report.PoolSummary, findings []report.Finding, lead int, out *check.Draft) {
 	of := func(nodes int) string { return fmt.Sprintf("%d of %s", nodes, check.Plural(pool.Now.Nodes, "node")) }
 	f := findings[lead]
-	blocked := scaledown.CountNodes(pool, func(v report.NodeVerdict) bool { return slices.Contains(v.Blockers, f.Code) })
+	blocked := CountNodes(pool, func(v report.NodeVerdict) bool { return slices.Contains(v.Blockers, f.Code) })
 	headline := ""
 	switch format := blockerHeadlines[f.Code]; {
 	case format != "" && blocked > 0:
 		headline, out.Figures = fmt.Sprintf(format, of(blocked)), nil
-	case f.Reason == "ExcludedByRequirement":
+	case f.Reason == "ExcludedByRequirement", f.Code == report.CAMinSize:
 		headline = f.Headline
-	case f.Code.Has(report.Need) && scaledown.NeededNodes(pool) > 0:
-		needed := scaledown.NeededNodes(pool)
+	case f.Code.Has(report.Need) && NeededNodes(pool) > 0:
+		needed := NeededNodes(pool)
 		headline, out.Figures = of(needed)+check.Verb(needed, " is", " are")+" needed at the pods' current requests", nil
-		if fix := check.FixOf(out.Remedies); fix == nil || len(fix.Edits) == 0 || fix.Check != nil && fix.Check.Reason == scaledown.ReasonFreesNothing {
+		if fix := check.FixOf(out.Remedies); fix == nil || len(fix.Edits) == 0 || fix.Check != nil && fix.Check.Reason == ReasonFreesNothing {
 			out.Remedies = []report.Remedy{{Summary: "No change is needed, unless the pods can run with lower requests or fewer scheduling constraints."}}
 		}
 	case f.Code == report.ProbablyRemovable:
-		headline, out.Figures = "no known blocker on "+of(scaledown.CountNodes(pool, func(v report.NodeVerdict) bool {
+		headline, out.Figures = "no known blocker on "+of(CountNodes(pool, func(v report.NodeVerdict) bool {
 			return v.Verdict == report.FateDeleted || v.Verdict == report.FateReplaced
 		})), nil
 		out.Title, out.Remedies = "", nil
-	case f.Subject.Kind == "Node" && scaledown.AboutSize(f):
+	case f.Subject.Kind == "Node" && AboutSize(f):
 		headline = check.Headline("node " + f.Subject.Name + ": " + out.Headline)
 	}
 	if headline != "" {
-		out.About, out.Headline = "NodePool "+name, headline
+		out.About, out.Headline = about, headline
 	}
 	out.Figures = slices.Insert(slices.Clone(out.Figures), 0, report.Figure{Name: "nodes", Text: poolSizeText(pool)})
 	if note := churnText(pool); note != "" {
@@ -56,7 +59,8 @@ func DescribePool(name string, pool *report.PoolSummary, findings []report.Findi
 	}
 	for i, other := range findings {
 		listed := slices.ContainsFunc(pool.Causes, func(c report.PoolCause) bool { return c.Code == other.Code })
-		if i != lead && (listed || other.Code.Has(report.Need) || coveredByNeed(f, other) || slices.Contains([]report.Code{report.DriftQueued, report.ProbablyRemovable, report.BudgetsOpen}, other.Code)) {
+		moot := other.Code.Has(report.Liftable) && other.Role == report.RoleContext
+		if i != lead && (listed || moot || other.Code.Has(report.Need) || coveredByNeed(f, other) || slices.Contains([]report.Code{report.DriftQueued, report.ProbablyRemovable, report.BudgetsOpen}, other.Code)) {
 			findings[i].Repeats = true
 		}
 	}
@@ -68,7 +72,7 @@ func poolSizeText(pool *report.PoolSummary) string {
 		if s.HourlyCost == nil {
 			return fmt.Sprint(s.Nodes)
 		}
-		return fmt.Sprintf("%d (%s)", s.Nodes, scaledown.Monthly(*s.HourlyCost))
+		return fmt.Sprintf("%d (%s)", s.Nodes, Monthly(*s.HourlyCost))
 	}
 	text := size(pool.Now)
 	if pool.Drifted > 0 {
@@ -93,5 +97,5 @@ func churnText(pool *report.PoolSummary) string {
 	if len(parts) == 0 {
 		return ""
 	}
-	return "Recently disrupted nodes: " + scaledown.Some(parts) + "."
+	return "Recently disrupted nodes: " + Some(parts) + "."
 }

@@ -1,0 +1,126 @@
+package scaledown
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+
+	appsv1 "k8s.io/api/apps/v1"
+	batchv1 "k8s.io/api/batch/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+)
+
+// controllers are the lookups of the autoscaler's rules, for the lists that were read completely.
+func controllers(c *Cluster) (o autoscaler.Objects) {
+	whole := func(list string, err error) bool { return err == nil && c.Snap.Partial("cluster/"+list+".json") == nil }
+	if sets, err := c.Snap.ReplicaSets(); whole("replicasets", err) {
+		replicas := map[[2]string]*int32{}
+		for i := range sets {
+			replicas[[2]string{sets[i].Namespace, sets[i].Name}] = sets[i].Spec.Replicas
+		}
+		o.HasReplicaSet = func(namespace, name string) bool { _, ok := replicas[[2]string{namespace, name}]; return ok }
+		o.Replicas = func(namespace, name string) (int32, bool) {
+			if n := replicas[[2]string{namespace, name}]; n != nil {
+				return *n, true
+			}
+			return 0, false
+		}
+	} else {
+		o.Replicas = replicasOfDeployments(c)
+	}
+	if sets, err := c.Snap.DaemonSets(); whole("daemonsets", err) {
+		o.HasDaemonSet = LookUp(sets, func(s *appsv1.DaemonSet) (string, string) { return s.Namespace, s.Name })
+	}
+	if sets, err := c.Snap.StatefulSets(); whole("statefulsets", err) {
+		o.HasStatefulSet = LookUp(sets, func(s *appsv1.StatefulSet) (string, string) { return s.Namespace, s.Name })
+	}
+	if jobs, err := c.Snap.Jobs(); whole("jobs", err) {
+		o.HasJob = LookUp(jobs, func(j *batchv1.Job) (string, string) { return j.Namespace, j.Name })
+	}
+	return o
+}
+
+// replicasOfDeployments stands in for the ReplicaSets, which a live run does not list. Outside of a rollout, one has the replicas of its
+// Deployment.
+func replicasOfDeployments(c *Cluster) func(namespace, name string) (int32, bool) {
+	deployments, _ := c.Snap.Deployments()
+	replicas := map[[2]string]*int32{}
+	for i := range deployments {
+		replicas[[2]string{deployments[i].Namespace, deployments[i].Name}] = deployments[i].Spec.Replicas
+	}
+	return func(namespace, name string) (int32, bool) {
+		if n := replicas[[2]string{namespace, name[:max(0, strings.LastIndex(name, "-"))]}]; n != nil {
+			return *n, true
+		}
+		return 0, false
+	}
+}
+
+// devicePools counts the devices in each node's ResourceSlices, and those that ResourceClaims have. It leaves out a node whose claims
+// were not read.
+func devicePools(c *Cluster) map[string][]autoscaler.DevicePool {
+	type device struct{ Driver, Pool, Device string }
+	var claims struct {
+		Items []struct {
+			Status struct {
+				Allocation struct{ Devices struct{ Results []device } }
+			}
+		}
+	}
+	var published struct {
+		Items []struct {
+			Spec struct {
+				Driver, NodeName string
+				Pool             struct {
+					Name       string
+					Generation int64
+				}
+				Devices []struct{ Name string }
+			}
+		}
+	}
+	read := func(list string, into any) bool {
+		data, err := c.Snap.CustomList(list)
+		return err == nil && json.Unmarshal(data, into) == nil
+	}
+	if !read("resourceslices", &published) {
+		return nil
+	}
+	// A live run reads the claims of the nodes whose slices it reads.
+	partial := c.Snap.Partial("cluster/resourceclaims.json")
+	claimsKnown := read("resourceclaims", &claims) && (partial == nil || snapshot.Reason(partial) == snapshot.ReasonRefused)
+	allocated, newest := map[device]bool{}, map[string]int64{}
+	for _, claim := range claims.Items {
+		for _, d := range claim.Status.Allocation.Devices.Results {
+			allocated[d] = true
+		}
+	}
+	for _, item := range published.Items {
+		name := item.Spec.Driver + "/" + item.Spec.Pool.Name
+		newest[name] = max(newest[name], item.Spec.Pool.Generation)
+	}
+	out := map[string][]autoscaler.DevicePool{}
+	for _, item := range published.Items {
+		s, name := item.Spec, item.Spec.Driver+"/"+item.Spec.Pool.Name
+		if s.NodeName == "" || s.Pool.Generation < newest[name] {
+			continue
+		}
+		i := slices.IndexFunc(out[s.NodeName], func(p autoscaler.DevicePool) bool { return p.Name == name })
+		if i < 0 {
+			i, out[s.NodeName] = len(out[s.NodeName]), append(out[s.NodeName], autoscaler.DevicePool{Name: name})
+		}
+		for _, d := range s.Devices {
+			if out[s.NodeName][i].Total++; allocated[device{s.Driver, s.Pool.Name, d.Name}] {
+				out[s.NodeName][i].Allocated++
+			}
+		}
+	}
+	for i := range c.Pods {
+		if !claimsKnown && len(c.Pods[i].Spec.ResourceClaims) > 0 {
+			delete(out, c.Pods[i].Spec.NodeName)
+		}
+	}
+	return out
+}

@@ -1,0 +1,226 @@
+package scaledown
+
+import (
+	"cmp"
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
+	"github.com/noderes/kubectl-noderes/pkg/disruption"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// Groups are the node groups of the Cluster Autoscaler as the simulator takes them. Every command gets its verdicts and its forecast
+// from them.
+type Groups struct {
+	in *Cluster
+	// All are those of the status, in its order, with the nodes that are known to be in each. It is empty if there are too many to match.
+	All []placement.NodeGroup
+
+	common     placement.NodeGroup // what they share
+	of         map[*autoscaler.Group]*placement.NodeGroup
+	simulated  *placement.Autoscaler
+	settlement *placement.Settlement
+}
+
+// GroupsOf reads them once.
+func GroupsOf(c *Cluster) *Groups {
+	if c.groups != nil {
+		return c.groups
+	}
+	gaps := c.Gaps
+	c.NoteIn(&gap.Log{}) // those of other nodes are not the question's
+	defer c.NoteIn(gaps)
+	a := c.Autoscaler()
+	g := &Groups{in: c, of: map[*autoscaler.Group]*placement.NodeGroup{}}
+	c.groups = g
+	g.common = placement.NodeGroup{Settings: a.Settings, Unhealthy: a.Status.Health.Status == autoscaler.Unhealthy, Assumed: !a.FlagsKnown, Observed: c.Snap.Manifest().CapturedAt,
+		MarksCurrent: c.Writes() && a.Status.ScaleDown.Status == autoscaler.CandidatesPresent}
+	if c.base != nil {
+		// What the autoscaler did before the edits says nothing of the nodes that they unblock.
+		base := GroupsOf(c.base).common
+		g.common.Controllers, g.common.Devices, g.common.Retained = base.Controllers, base.Devices, base.Retained
+		g.read()
+		return g
+	}
+	g.common.Controllers, g.common.Devices = controllers(c), devicePools(c)
+	g.read()
+	g.common.Retained = g.retained()
+	for i := range g.All {
+		g.All[i].Retained = g.common.Retained
+	}
+	return g
+}
+
+func (g *Groups) read() {
+	c, status := g.in, g.in.Autoscaler().Status.Groups
+	if len(status) == 0 || c.TooManyTies(status) {
+		return
+	}
+	g.All = make([]placement.NodeGroup, len(status))
+	for i, name := range shortNames(status) {
+		g.All[i], g.of[&status[i]] = g.common, &g.All[i]
+		g.All[i].Name, g.All[i].Removable = name, int(min(status[i].Room(), math.MaxInt32))
+	}
+	for _, n := range c.Nodes {
+		if m := c.NodeOf(n).Autoscaled(); m != nil && g.of[m.Group] != nil && m.Belongs != report.Possible {
+			group := g.of[m.Group]
+			group.Nodes, group.Settings = append(group.Nodes, n.Node.Name), m.Settings
+		}
+	}
+}
+
+// Known is what a simulation of the groups takes beside the nodes.
+func (g *Groups) Known() placement.Known {
+	known := g.in.PlacementInputs()
+	known.Groups = g.All
+	if len(g.in.Karpenter.Pools) == 0 && !slices.ContainsFunc(g.in.Nodes, func(n *disruption.Node) bool { _, labelled := n.NodePool(); return labelled }) {
+		known.NodeClaimsUnknown, known.PoolsUnknown = false, false // there is no Karpenter whose lists could be missed
+	}
+	return known
+}
+
+// Of is nil where the groups are too many.
+func (g *Groups) Of(group *autoscaler.Group) *placement.NodeGroup { return g.of[group] }
+
+// Settlement is where the groups end up if nobody acts. It is simulated once.
+func (g *Groups) Settlement() *placement.Settlement {
+	if g.settlement == nil {
+		g.settlement = g.in.Planner().With(&g.in.Karpenter, g.Known()).SettleWithin(mostSettlements * g.in.effortLimit())
+	}
+	return g.settlement
+}
+
+// Verdict is what the Cluster Autoscaler does with the node as its only candidate.
+func (a *Membership) Verdict() *placement.GroupVerdict {
+	n, g := a.node, GroupsOf(a.node.in)
+	if n.groupVerdict == nil {
+		n.groupVerdict = g.verdict(a)
+	}
+	if v := n.groupVerdict; !v.Barred(placement.NotUnderutilized) {
+		n.noteUnread(len(v.Moves) > 0)
+	}
+	return n.groupVerdict
+}
+
+func (g *Groups) verdict(m *Membership) *placement.GroupVerdict {
+	group := g.of[m.Group]
+	if group == nil || m.Belongs == report.Possible {
+		own := g.common
+		if own.Settings, own.Removable = m.Settings, 1; m.Group != nil {
+			own.Removable = int(min(m.Group.Room(), 1))
+		}
+		group = &own
+	}
+	if g.simulated == nil {
+		known := g.Known()
+		if len(known.Groups) == 0 {
+			known.Groups = []placement.NodeGroup{g.common}
+		}
+		g.simulated = g.in.Planner().Autoscaler(&g.in.Karpenter, known)
+	}
+	v := g.simulated.Verdict(m.node.State, group)
+	if alone := v.Need != nil && len(v.Need.All) == 0; alone && (m.Group == nil || m.Group.Health.Total > 1) {
+		v.Need, v.Doubts = nil, []placement.Doubt{{Why: placement.DoubtNodes}} // the list has just this node
+	}
+	return v
+}
+
+// noticed is how long the autoscaler may take to find a node unneeded: it checks an unremovable one again after 5 minutes, and waits 15
+// for a node that it has ordered.
+const noticed = 20 * time.Minute
+
+// retained are the nodes that the simulation removes although the autoscaler has had the time to, and has not.
+func (g *Groups) retained() map[string]placement.Why {
+	c, a := g.in, g.in.Autoscaler()
+	out, quiet := map[string]placement.Why{}, g.common.Observed.Add(-noticed)
+	down := a.Status.ScaleDown
+	idle := c.Writes() && down.Status == autoscaler.NoCandidates && !down.Since.IsZero() && down.Since.Before(quiet)
+	// With its flags in view, an idle autoscaler is only doubted for a fault that shows in its status.
+	doubted := idle && (!a.FlagsKnown || a.Unfilled() != nil)
+	for _, n := range c.Nodes {
+		m := c.NodeOf(n).Autoscaled()
+		if m == nil {
+			continue
+		}
+		_, _, marked := autoscaler.TaintOf(n.Node, autoscaler.DeletionCandidateTaint)
+		_, _, leaving := autoscaler.TaintOf(n.Node, autoscaler.ToBeDeletedTaint)
+		unchanged := n.Node.CreationTimestamp.Time.Before(quiet) && !slices.ContainsFunc(n.Pods, func(p *corev1.Pod) bool { return p.CreationTimestamp.After(quiet) })
+		switch {
+		case marked || leaving:
+			if g.verdict(m).Barred(placement.Overdue) {
+				out[n.Node.Name] = placement.Overdue
+			}
+		case doubted && unchanged && m.Group != nil && g.verdict(m).Removable():
+			out[n.Node.Name] = placement.NotACandidate
+		}
+	}
+	return out
+}
+
+// Unfilled is a group whose target counts a node that neither exists nor is on its way; nil without one. If the autoscaler cannot
+// lower the target, it ends each scan before scale-down (core/static_autoscaler.go: fixNodeGroupSize).
+func (s *Autoscaler) Unfilled() *autoscaler.Group {
+	for i, g := range s.Status.Groups {
+		if h := g.Health; g.Target > h.Total+h.Unregistered+h.LongUnregistered && g.ScaleUp.Status != autoscaler.InProgress {
+			return &s.Status.Groups[i]
+		}
+	}
+	return nil
+}
+
+// GroupsNamed finds a group as [Cluster.GroupNamed] does, or else the groups of the node pool that has the name in its nodes' label.
+// A regional pool has one group for each zone.
+func GroupsNamed(c *Cluster, name string) (out []*autoscaler.Group) {
+	if g, ok := c.GroupNamed(name); ok {
+		return []*autoscaler.Group{g}
+	}
+	defer c.NoteIn(c.Gaps)
+	c.NoteIn(&gap.Log{}) // those of the nodes are not the question's
+	for _, n := range c.Nodes {
+		if n.Node == nil || !autoscaler.InPool(n.Node, name) {
+			continue
+		}
+		if m := c.NodeOf(n).Autoscaled(); m != nil && m.Group != nil && m.Belongs != report.Possible && !slices.Contains(out, m.Group) {
+			out = append(out, m.Group)
+		}
+	}
+	slices.SortFunc(out, func(a, b *autoscaler.Group) int { return cmp.Compare(a.Name, b.Name) })
+	return out
+}
+
+// spotLabels are how providers mark a spot instance.
+var spotLabels = map[string]string{"eks.amazonaws.com/capacityType": "SPOT", "node.kubernetes.io/lifecycle": "spot", "node-lifecycle": "spot",
+	"cloud.google.com/gke-spot": "true", "cloud.google.com/gke-preemptible": "true", "kubernetes.azure.com/scalesetpriority": "spot"}
+
+// GroupPrice is the hourly price of a node that has no label of Karpenter's for its capacity type.
+func GroupPrice(c *Cluster, n *disruption.Node) (price float64, known bool) {
+	if price, known = c.Karpenter.Price(n); known {
+		return price, true
+	}
+	labelled := &corev1.Node{}
+	labelled.Labels = map[string]string{karpenter.CapacityTypeLabel: "on-demand"}
+	for key, value := range spotLabels {
+		if n.Node.Labels[key] == value {
+			labelled.Labels[karpenter.CapacityTypeLabel] = "spot"
+		}
+	}
+	maps.Copy(labelled.Labels, n.Node.Labels)
+	return c.Karpenter.Price(&disruption.Node{Node: labelled})
+}
+
+// Unblocked reports whether the node is that of a variant whose edits lift every rule that held its pods.
+func Unblocked(n *Node) bool {
+	if n.in.base == nil || n.Considered() == nil || len(n.Considered().Verdict().Holds) > 0 {
+		return false
+	}
+	before := n.in.base.NodeNamed(n.State.Name()).Considered()
+	return before != nil && len(before.Verdict().Holds) > 0
+}

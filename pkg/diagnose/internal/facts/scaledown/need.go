@@ -1,0 +1,115 @@
+package scaledown
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// constraintKinds have the name of each kind of constraint, and the field of the pod that it comes from.
+var constraintKinds = map[placement.ConstraintKind]struct{ name, field string }{
+	placement.ByUnschedulable:      {"cordoned, NotReady or overcommitted nodes", ""},
+	placement.ByTaint:              {"taint", "spec.tolerations"},
+	placement.ByNodeAffinity:       {"node affinity on", "spec.nodeSelector or spec.affinity.nodeAffinity"},
+	placement.ByResources:          {"requests of", "spec.containers[].resources.requests"},
+	placement.ByVolume:             {"volume affinity on", "spec.volumes[].persistentVolumeClaim"},
+	placement.ByHostPort:           {"hostPort", "spec.containers[].ports[].hostPort"},
+	placement.ByPodAffinity:        {"pod affinity on", "spec.affinity.podAffinity"},
+	placement.ByPodAntiAffinity:    {"anti-affinity on", "spec.affinity.podAntiAffinity"},
+	placement.BySpread:             {"topology spread on", "spec.topologySpreadConstraints"},
+	placement.ByOthersAntiAffinity: {"other pods' anti-affinity on", "metadata.labels"},
+	placement.ByConsolidateAfter:   {"consolidateAfter of other nodes", ""},
+	placement.ByUninitialized:      {"uninitialized nodes", ""},
+	placement.ByLimits:             {"spec.limits of", ""},
+	placement.ByInstanceTypes:      {"no instance type that fits", ""},
+	placement.ByMinValues:          {"minValues of", ""},
+}
+
+// ConstraintName is such as "preferred anti-affinity on hostname".
+func ConstraintName(c placement.Constraint) string {
+	key := c.Key
+	if key == corev1.LabelHostname || key == corev1.LabelTopologyZone {
+		_, key, _ = strings.Cut(key, "/")
+	}
+	name := strings.TrimSpace(constraintKinds[c.Kind].name + " " + check.Cut(key, 100))
+	if c.Preferred {
+		return "preferred " + name
+	}
+	return name
+}
+
+func amountOf(c placement.Constraint, thousandths int64) string {
+	return Readable(corev1.ResourceName(c.Key), max(0, thousandths))
+}
+
+// NoPlaceText is the headline about a pod that fits on no other node, and the sentence that has what the headline leaves out.
+func NoPlaceText(need *placement.Need) (headline, detail string) {
+	c, pod := need.Constraint, PodName(need.Pod)
+	rest := " fits on no other node: " + ConstraintName(c)
+	switch c.Kind {
+	case "":
+		rest = " has no other node to move to"
+	case placement.ByResources:
+		rest = " fits on no other node: insufficient " + check.Cut(c.Key, 40)
+		detail = fmt.Sprintf(" requests %s: %s, and at most %s is free.", check.Cut(c.Key, 40), amountOf(c, c.Requested), amountOf(c, c.Free))
+	}
+	switch headline = "pod " + pod + rest; {
+	case len(headline) > check.LongestHeadline:
+		return check.Headline("a pod" + rest), "Pod " + pod + cmp.Or(detail, " cannot move.")
+	case detail != "":
+		detail = "It" + detail
+	}
+	return headline, detail
+}
+
+// ConstraintsText counts the other nodes by the first check that each fails.
+func ConstraintsText(need *placement.Need) string {
+	if len(need.All) == 0 {
+		return "no other node remains"
+	}
+	var out []string
+	for _, c := range need.All[:min(len(need.All), MostNamed)] {
+		text := ConstraintName(c)
+		if c.Kind == placement.ByResources {
+			text = fmt.Sprintf("%s %s requested, at most %s free", c.Key, amountOf(c, c.Requested), amountOf(c, c.Free))
+		}
+		out = append(out, check.Plural(c.Nodes, "node")+": "+text)
+	}
+	if more := len(need.All) - len(out); more > 0 {
+		out = append(out, "and "+check.Plural(more, "more reason"))
+	}
+	return strings.Join(out, "; ")
+}
+
+// NeedEvidence is what keeps a pod of the node off the other nodes, and the arithmetic if that is a resource.
+func NeedEvidence(n *Node, need *placement.Need) (because []report.Evidence, sum string) {
+	for _, c := range need.All[:min(len(need.All), MostNamed)] {
+		value := strings.TrimSpace(constraintKinds[c.Kind].name + " " + check.Cut(c.Key, 100))
+		means := fmt.Sprintf("excludes %s, such as %s", check.Plural(c.Nodes, "node"), c.Example.Name())
+		if c.Kind == placement.ByResources {
+			value = c.Key + " " + amountOf(c, c.Requested)
+		}
+		if field := constraintKinds[c.Kind].field; field != "" {
+			because = append(because, PodField(need.Pod, field, value, means))
+		} else {
+			because = append(because, report.Evidence{Source: "api:nodes/" + c.Example.Name(), Field: "status", Value: value, Means: means})
+		}
+		if c.Kind != placement.ByResources || sum != "" || c.Example.Node == nil {
+			continue
+		}
+		allocatable := c.Example.Node.Status.Allocatable[corev1.ResourceName(c.Key)]
+		because = append(because, report.Evidence{Source: "api:nodes/" + c.Example.Name(), Field: "status.allocatable." + c.Key, Value: allocatable.String(), Means: "the node with the most that is free"})
+		sum = fmt.Sprintf("%s on %s: %s allocatable - %s requested by its pods and by those placed earlier = %s < %s", c.Key, c.Example.Name(),
+			amountOf(c, allocatable.MilliValue()), amountOf(c, allocatable.MilliValue()-c.Free), amountOf(c, c.Free), amountOf(c, c.Requested))
+	}
+	if len(because) == 0 {
+		because = append(because, PodField(need.Pod, "spec.nodeName", n.State.Name(), "no other node remains for the pod"))
+	}
+	return because, sum
+}

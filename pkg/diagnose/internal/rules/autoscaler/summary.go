@@ -1,0 +1,136 @@
+package autoscaler
+
+import (
+	"fmt"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// Summary is the verdict as a report has it, given what the rules found of the node. It is nil if the node may be in no node group.
+func (a *Node) Summary(found []report.Finding) *report.NodeVerdict {
+	if a.Belongs == report.Possible {
+		return nil
+	}
+	v := a.verdict
+	out := &report.NodeVerdict{Name: a.State.Name(), InstanceType: a.State.Node.Labels[corev1.LabelInstanceTypeStable], Verdict: report.FateUnknown}
+	out.CPU, out.Memory = scaledown.Use(a.Node)
+	if price, known := scaledown.GroupPrice(a.Cluster.Cluster, a.State); known {
+		out.HourlyCost = &price
+	}
+	switch {
+	case a.Goes():
+		out.Verdict = report.FateLeaving
+		return out
+	case v.Needed():
+		if out.Verdict = report.FateNeeded; v.Need != nil {
+			out.NeededBy, out.Constraint = scaledown.PodName(v.Need.Pod), scaledown.ConstraintName(v.Need.Constraint)
+		}
+	case len(v.Doubts) == 0 && a.Group != nil && !v.Barred(placement.Overdue, placement.NotACandidate):
+		out.Verdict, out.HourlySaving = report.FateDeleted, out.HourlyCost
+	}
+	for _, cause := range a.Blockers(found) {
+		if !slices.Contains(out.Blockers, cause.Code) {
+			out.Blockers = append(out.Blockers, cause.Code)
+		}
+	}
+	if len(out.Blockers) > 0 {
+		out.Verdict, out.Unblocked = report.FateBlocked, out.Verdict
+	}
+	return out
+}
+
+// holdCauses are the code of each rule about a pod, and how a list calls it.
+var holdCauses = map[autoscaler.Reason]struct {
+	code   report.Code
+	format string
+}{
+	autoscaler.ControllerNotFound: {report.CAPodWithoutController, "missing controller of %s"},
+	autoscaler.NotReplicated:      {report.CAPodWithoutController, "no known controller: %s"},
+	autoscaler.OnCompletion:       {report.CAPodNotSafeToEvict, "safe-to-evict=on-completion on %s"},
+	autoscaler.NotSafeToEvict:     {report.CAPodNotSafeToEvict, "safe-to-evict=false on %s"},
+	autoscaler.UnmovableSystemPod: {report.CASystemPodWithoutPDB, "no PDB for %s"},
+	autoscaler.LocalStorage:       {report.CALocalStorage, "local storage of %s"},
+	placement.SeveralPDBs:         {report.SeveralPDBs, "overlapping PDBs of %s"},
+}
+
+// Blockers names everything that blocks the node, each once. A need is no blocker.
+func (a *Node) Blockers(found []report.Finding) (out []scaledown.Cause) {
+	add := func(applies bool, code report.Code, key, name string) {
+		if applies && !slices.ContainsFunc(out, func(c scaledown.Cause) bool { return c.Name == name }) {
+			out = append(out, scaledown.Cause{Code: code, Key: key, Name: name})
+		}
+	}
+	v := a.verdict
+	add(v.Barred(placement.ScaleDownOff) && !a.Settings.ScaleDownEnabled, report.CAScaleDownDisabled, "", "--"+autoscaler.FlagScaleDownEnabled+"=false")
+	add(v.Barred(placement.ScaleDownOff) && a.Settings.ScaleDownEnabled, report.CAUnready, "", "--"+autoscaler.FlagUnreadyEnabled+"=false")
+	add(v.Barred(placement.ClusterUnhealthy), report.CAUnready, "", "too many nodes are not ready")
+	add(v.Barred(placement.ScaleDownDisabled), report.CAScaleDownDisabled, "", "scale-down-disabled on the node")
+	for _, h := range v.Holds {
+		if cause, ok := holdCauses[h.Reason]; ok {
+			add(true, cause.code, scaledown.WorkloadName(h.Pod), fmt.Sprintf(cause.format, scaledown.OwnerName(h.Pod)))
+		} else if h.PDB != nil {
+			key := h.PDB.Namespace + "/" + h.PDB.Name
+			add(true, report.PDBBlocks, key, scaledown.PDBName(key, h.PDB))
+		}
+	}
+	add(check.Has(found, report.CARemovalFailed), report.CARemovalFailed, "", "a failed scale-down")
+	return out
+}
+
+// count adds the node to the tally of its group. A needed node counts for its need, whatever else blocks it.
+func (a *Node) count(t *scaledown.Tally, summary report.NodeVerdict, found []report.Finding) {
+	t.Add(summary, a.cores())
+	switch v := a.verdict; {
+	case a.Goes():
+	case v.Barred(placement.NotUnderutilized):
+		t.Keep(report.CANotUnderutilized, fmt.Sprintf("needed: requests of %s above the threshold of %s", check.Cut(string(v.Utilization.Resource), 60), share(v.Utilization.Threshold)))
+	case v.Barred(placement.MinSizeReached):
+		t.Keep(report.CAMinSize, "needed: the minimum size of the node group")
+	case v.Need != nil && (v.Need.Constraint.Kind == placement.ByResources || v.Need.Constraint.Kind == ""):
+		t.Keep(report.PodsFitNowhere, "needed: the pods fit on no other node")
+	case v.Need != nil:
+		t.Keep(needCode(v.Need.Constraint), "needed: "+summary.Constraint+" of "+scaledown.WorkloadName(v.Need.Pod))
+	case v.Needed():
+		t.Keep(report.CAMinSize, "needed: a minimum in Cluster Autoscaler's flags")
+	case summary.Verdict == report.FateBlocked:
+		t.Block(summary.Name, a.Blockers(found), true)
+	case v.Kept():
+		t.Keep(report.ShrinkBlockerUnknown, "not known: no blocker shows, but Cluster Autoscaler does not act")
+	case summary.Verdict == report.FateUnknown:
+		t.Keep(report.ShrinkBlockerUnknown, "not known: objects are missing, or not simulated")
+	}
+}
+
+func (a *Node) cores() float64 { return a.State.Node.Status.Capacity.Cpu().AsApproximateFloat64() }
+
+// WithholdFutileFix takes the edits out of an answer's fix, unless the simulation says that they free the node. The findings keep them.
+func WithholdFutileFix(node report.NodeVerdict, blockers []scaledown.Cause, d *check.Draft) {
+	fix := check.FixOf(d.Remedies)
+	if fix == nil || len(fix.Edits) == 0 || fix.Check == nil || len(fix.Check.Frees) > 0 || !scaledown.Simulated(d.Finding) {
+		return
+	}
+	var names []string
+	for _, cause := range blockers {
+		names = append(names, cause.Name)
+	}
+	advice := report.Remedy{Summary: "No tested change frees the node. -o wide shows the fix for each blocker."}
+	switch c := fix.Check; {
+	case c.Outcome == report.Clears && len(c.Remaining) == 0 && c.Reason != scaledown.ReasonNodeNeeded:
+		return // nothing known keeps the node afterwards
+	case c.Reason == report.NotSimulated && len(blockers) == 1 && node.Unblocked == report.FateDeleted:
+		return // it deletes the only blocking pod
+	case c.Outcome == report.NotChecked && c.Reason != report.NotSimulated:
+		advice = report.Remedy{Summary: "Explain this node alone to get a tested fix.", Steps: change.ExplainNode(node.Name)}
+	case len(names) > 1:
+		advice.Summary = "The node stays until all of these are lifted: " + scaledown.Some(names) + ". No tested change does that; -o wide shows the fix for each."
+	}
+	d.Remedies = []report.Remedy{advice}
+}

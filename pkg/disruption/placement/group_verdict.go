@@ -1,0 +1,321 @@
+package placement
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/disruption"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/drain"
+)
+
+// NodeGroup is one of Cluster Autoscaler's. Its nodes are only deleted, never replaced.
+type NodeGroup struct {
+	Name  string
+	Nodes []string
+	// Removable is how many nodes it has above its minimum size.
+	Removable int
+	// Unhealthy: so many nodes are unready that Cluster Autoscaler has stopped.
+	Unhealthy bool
+	Settings  autoscaler.Settings
+	// Controllers finds the controllers of pods. Its PDBs are not used: those of the cluster are.
+	Controllers autoscaler.Objects
+	// Devices are those of the nodes with ResourceSlices, by node.
+	Devices map[string][]autoscaler.DevicePool
+	// MarksCurrent: the autoscaler keeps its candidate taints up to date. A marked node is then underutilized whatever the settings say,
+	// since its group may have a threshold of its own. If the settings are Assumed, the rules that a flag can turn off do not hold it either.
+	MarksCurrent, Assumed bool
+	// Observed is when the taints were read; zero is Known.Now.
+	Observed time.Time
+	// Retained are the nodes that the autoscaler keeps for a reason that the simulation does not have. If it is nil, those are the
+	// [Overdue] ones.
+	Retained map[string]Why
+}
+
+// Reasons for which Cluster Autoscaler does not consider a node (core/scaledown/eligibility).
+const (
+	ScaleDownOff      Why = "ScaleDownOff" // by a flag, for all nodes or for unready ones
+	ClusterUnhealthy  Why = "ClusterUnhealthy"
+	MinSizeReached    Why = "NodeGroupMinSizeReached"
+	ScaleDownDisabled Why = "ScaleDownDisabledAnnotation"
+	NotUnderutilized  Why = "NotUnderutilized"
+	// Overdue: it marked the node long ago and has not removed it, for a reason that the simulation does not have.
+	Overdue Why = "ScaleDownOverdue"
+	// NotACandidate: it has long reported no candidates, although the simulation removes the node.
+	NotACandidate Why = "NotACandidate"
+	// MinCoresReached and MinMemoryReached: the cluster would fall below --cores-total or --memory-total.
+	MinCoresReached  Why = "MinimalCoresLimitExceeded"
+	MinMemoryReached Why = "MinimalMemoryLimitExceeded"
+)
+
+// SeveralPDBs holds a pod beside the autoscaler's own rules: the eviction API rejects it.
+const SeveralPDBs autoscaler.Reason = "SeveralPDBs"
+
+// EvictionRejected holds a pod that the autoscaler's own rules let go: its PodDisruptionBudget fails every drain.
+const EvictionRejected autoscaler.Reason = "EvictionRejected"
+
+// GroupVerdict is what Cluster Autoscaler does with a node of a node group, if that is its only candidate.
+type GroupVerdict struct {
+	Node  *disruption.Node
+	Group *NodeGroup
+	// Bars and Holds keep the node whether or not its pods fit elsewhere. Need or Doubts say why they do not move; a node that is
+	// not underutilized has neither.
+	Bars        []Why
+	Holds       []Hold
+	Utilization autoscaler.Utilization
+	Need        *Need
+	Doubts      []Doubt
+	// Pods count for the utilization. They include the pending pods that fit on the node.
+	Pods []*corev1.Pod
+	// Moves are where the pods fit.
+	Moves []Move
+	// Expired are the holds of system pods that have timed out, which an autoscaler before 1.33 still applies.
+	Expired []Hold
+	// Overruled: the settings keep the node, but the autoscaler has marked it.
+	Overruled bool
+	// EmptiedNodeCounts: the pod of Need would fit if its topology spread did not count the node itself.
+	EmptiedNodeCounts bool
+	// Cores and MemoryGiB are the capacity of the cluster without the node, where the settings have a minimum.
+	Cores, MemoryGiB float64
+}
+
+// Hold is a rule that keeps a pod on its node.
+type Hold struct {
+	Pod *corev1.Pod
+	autoscaler.Blocker
+}
+
+// Barred reports whether any of the reasons applies.
+func (v *GroupVerdict) Barred(reasons ...Why) bool {
+	return slices.ContainsFunc(v.Bars, func(why Why) bool { return slices.Contains(reasons, why) })
+}
+
+// Needed reports whether the node stays even if no pod and no annotation blocks it.
+func (v *GroupVerdict) Needed() bool {
+	return v.Need != nil || v.Barred(NotUnderutilized, MinSizeReached, MinCoresReached, MinMemoryReached) ||
+		slices.ContainsFunc(v.Holds, func(h Hold) bool { return h.Reason == autoscaler.MinReplicasReached })
+}
+
+// Kept reports whether anything is known to keep the node.
+func (v *GroupVerdict) Kept() bool { return len(v.Bars)+len(v.Holds) > 0 || v.Need != nil }
+
+// Removable reports whether the autoscaler removes the node once its timers have elapsed.
+func (v *GroupVerdict) Removable() bool { return !v.Kept() && len(v.Doubts) == 0 }
+
+// Autoscaler gives the verdicts on single nodes of a cluster as it is, by the rules with which a [Settlement] scales down.
+type Autoscaler struct{ settler *settler }
+
+// Autoscaler prepares a cluster as [Planner.With] takes it. Pending pods get their nodes first.
+func (p *Planner) Autoscaler(cluster *disruption.Cluster, known Known) *Autoscaler {
+	s := &settler{simulator: p.With(cluster, known).simulator()}
+	if len(s.unread(false)) == 0 {
+		s.provision()
+	}
+	return &Autoscaler{s}
+}
+
+// Verdict is that on a node of the cluster as a member of the group, which need not be one of Known.Groups.
+func (a *Autoscaler) Verdict(n *disruption.Node, g *NodeGroup) *GroupVerdict {
+	return a.settler.explain(g, a.settler.hostOf[n])
+}
+
+// autoscalerAlone reports whether Cluster Autoscaler scales the cluster and Karpenter does not.
+func (p *Planner) autoscalerAlone() bool { return len(p.known.Groups) > 0 && len(p.cluster.Pools) == 0 }
+
+// expendable pods take no room in Cluster Autoscaler's view (core/static_autoscaler.go). They do in Karpenter's.
+func (p *Planner) expendable(pod *corev1.Pod) bool {
+	return p.autoscalerAlone() && autoscaler.IsExpendable(pod, p.known.Groups[0].Settings)
+}
+
+// explain applies the rules, and looks for places even if a pod blocks the node, to tell whether lifting that would free it.
+func (s *settler) explain(g *NodeGroup, h *host) *GroupVerdict {
+	v := s.applyRules(g, h)
+	if v.Barred(NotUnderutilized) {
+		return v
+	}
+	if v.Doubts = s.unread(false); len(v.Doubts) > 0 {
+		return v
+	}
+	request := s.drainRequest(g, h)
+	request.explain = true
+	t := s.try(request)
+	v.Doubts = t.doubts
+	// Most doubts are about further constraints, which cannot make a pod fit.
+	mayFit := slices.ContainsFunc(t.doubts, func(d Doubt) bool { return d.Why == DoubtEffort || d.Why == DoubtNamespaces || d.Why == DoubtOdd })
+	switch {
+	case t.deletes():
+		v.Moves = t.moves()
+	case t.need == nil:
+		v.Doubts = addDoubt(v.Doubts, nil, DoubtOthers)
+	case !mayFit:
+		v.Need, v.Doubts = t.need, nil
+		if v.Need.Constraint.Kind == BySpread && request.emptied != autoscaler.Gone {
+			request.emptied, request.explain = autoscaler.Gone, false
+			v.EmptiedNodeCounts = s.try(request).deletes()
+		}
+	}
+	if s.known.PDBsUnknown {
+		v.Doubts = addDoubt(v.Doubts, nil, DoubtPDBs)
+	}
+	return v
+}
+
+func (s *settler) drainRequest(g *NodeGroup, h *host) trialRequest {
+	return trialRequest{leaving: []*host{h}, pods: s.podRulesOf(g, h).moving, scheduler: true, autoscaler: true, emptied: g.Settings.Version.Emptied()}
+}
+
+// countsEmptied reports whether a leaving host is still a domain of the group, one without pods.
+func (t *trial) countsEmptied(g *group) bool {
+	return g.kind != BySpread || t.emptied == autoscaler.Stays || t.emptied == autoscaler.StaysTainted && !g.honorsTaints
+}
+
+// applyRules gives the verdict as far as it does not depend on where pods fit.
+func (s *settler) applyRules(g *NodeGroup, h *host) *GroupVerdict {
+	rules, node := s.podRulesOf(g, h), h.node.Node
+	v := rules.verdict
+	bar := func(why Why, applies bool) {
+		if applies && !beingRemoved(h) {
+			v.Bars = append(v.Bars, why)
+		}
+	}
+	bar(ScaleDownOff, !g.Settings.ScaleDownEnabled || !g.Settings.UnreadyEnabled && autoscaler.Unready(node) != "")
+	bar(ClusterUnhealthy, g.Unhealthy)
+	bar(MinSizeReached, g.Removable <= 0)
+	bar(ScaleDownDisabled, autoscaler.ScaleDownDisabledOn(node))
+	bar(NotUnderutilized, rules.busy)
+	if least := g.Settings; least.MinCores > 0 || least.MinMemoryGiB > 0 {
+		v.Cores, v.MemoryGiB = s.capacityWithout(h)
+		bar(MinCoresReached, v.Cores < float64(least.MinCores))
+		bar(MinMemoryReached, v.MemoryGiB < float64(least.MinMemoryGiB))
+	}
+	switch why := g.Retained[node.Name]; {
+	case len(v.Bars)+len(v.Holds) > 0:
+	case why != "":
+		v.Bars = []Why{why}
+	case g.Retained == nil && g.overdue(node, s.known.Now):
+		v.Bars = []Why{Overdue}
+	}
+	return &v
+}
+
+func (s *settler) capacityWithout(leaving *host) (cores, memoryGiB float64) {
+	if s.known.NodesUnknown {
+		return math.Inf(1), math.Inf(1)
+	}
+	s.spend(len(s.hosts))
+	for _, h := range s.hosts {
+		if h != leaving && !h.gone && h.node.Node != nil && !beingRemoved(h) {
+			capacity := h.node.Node.Status.Capacity
+			cores, memoryGiB = cores+float64(capacity.Cpu().Value()), memoryGiB+float64(capacity.Memory().Value())/(1<<30)
+		}
+	}
+	return cores, memoryGiB
+}
+
+// podRules is the part of a verdict that changes only when a host gets more pods.
+type podRules struct {
+	residents int
+	verdict   GroupVerdict
+	busy      bool
+	moving    []*resident
+}
+
+// rulesEffort is what summing a pod's requests and applying the rules to it costs.
+const rulesEffort = 40
+
+func (s *settler) podRulesOf(g *NodeGroup, h *host) *podRules {
+	if known := s.podRules[h]; known != nil && known.residents == len(h.residents) && known.verdict.Group == g {
+		return known
+	}
+	s.spend(rulesEffort * len(h.residents))
+	rules := &podRules{residents: len(h.residents), verdict: GroupVerdict{Node: h.node, Group: g}}
+	v, node := &rules.verdict, h.node.Node
+	objects := g.Controllers
+	if objects.PDBs = s.cluster.PDBs.Matching; s.known.PDBsUnknown {
+		objects.PDBs = nil
+	}
+	marked := g.MarksCurrent && isCandidate(h) // which says nothing of pods that arrive later
+	for _, r := range h.residents {
+		v.Pods, marked = append(v.Pods, r.pod), marked && r.pod.Spec.NodeName == node.Name
+		if r.on == h && !disruption.IsStaticPod(r.pod) && autoscaler.NeedsPlace(r.pod, g.Settings, s.known.Now) {
+			rules.moving = append(rules.moving, r)
+		}
+		if r.pod.Spec.NodeName != "" {
+			v.addHolds(r.pod, objects, s.known.Now)
+		}
+	}
+	var err error
+	if v.Utilization, err = autoscaler.UtilizationOf(node, v.Pods, g.Settings, s.known.Now); err == nil && g.Settings.DRA {
+		v.Utilization = v.Utilization.OfDevices(node, g.Devices[node.Name])
+	}
+	rules.busy = err != nil || v.Utilization.Stays()
+	if holds := len(v.Holds); marked {
+		v.Holds = slices.DeleteFunc(v.Holds, func(h Hold) bool {
+			_, set := g.Settings.Set[h.Flag]
+			return g.Assumed && h.Flag != "" && !set
+		})
+		v.Overruled, rules.busy = rules.busy || len(v.Holds) < holds, false
+	}
+	if s.podRules == nil {
+		s.podRules = map[*host]*podRules{}
+	}
+	s.podRules[h] = rules
+	return rules
+}
+
+// addHolds applies the autoscaler's rules to a pod, and then those of the eviction API.
+func (v *GroupVerdict) addHolds(pod *corev1.Pod, objects autoscaler.Objects, now time.Time) {
+	budgeted := false
+	for _, b := range autoscaler.Holds(pod, v.Group.Settings, objects, now) {
+		if budgeted = budgeted || b.PDB != nil; b.Over {
+			v.Expired = append(v.Expired, Hold{pod, b})
+		} else {
+			v.Holds = append(v.Holds, Hold{pod, b})
+		}
+	}
+	if !autoscaler.NeedsPlace(pod, v.Group.Settings, now) {
+		return
+	}
+	for _, held := range drain.PlanOf([]*corev1.Pod{pod}, drain.Lookup{PDBs: objects.PDBs}).Held {
+		if held.Several() {
+			v.Holds = append(v.Holds, Hold{pod, autoscaler.Blocker{Reason: SeveralPDBs}})
+		} else if !budgeted {
+			v.Holds = append(v.Holds, Hold{pod, autoscaler.Blocker{Reason: EvictionRejected, PDB: held.PDBs[0]}})
+		}
+	}
+}
+
+// beingRemoved nodes no longer count for the size of their group.
+func beingRemoved(h *host) bool {
+	_, _, tainted := autoscaler.TaintOf(h.node.Node, autoscaler.ToBeDeletedTaint)
+	return tainted
+}
+
+func isCandidate(h *host) bool {
+	_, _, tainted := autoscaler.TaintOf(h.node.Node, autoscaler.DeletionCandidateTaint)
+	return tainted
+}
+
+// LateRemoval is how long a removal may take: pods get 10 minutes to terminate (--max-graceful-termination-sec), and the cloud provider
+// takes the rest.
+const LateRemoval = 30 * time.Minute
+
+func (g *NodeGroup) overdue(node *corev1.Node, now time.Time) bool {
+	if !g.Observed.IsZero() {
+		now = g.Observed
+	}
+	wait := g.Settings.UnneededTime
+	if autoscaler.Unready(node) != "" {
+		wait = max(wait, g.Settings.UnreadyTime)
+	}
+	_, since, removing := autoscaler.TaintOf(node, autoscaler.ToBeDeletedTaint)
+	if removing {
+		wait = 0
+	} else {
+		_, since, _ = autoscaler.TaintOf(node, autoscaler.DeletionCandidateTaint)
+	}
+	return !since.IsZero() && now.Sub(since)-LateRemoval >= wait
+}
