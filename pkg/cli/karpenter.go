@@ -31,7 +31,7 @@ type karpenterOptions struct {
 func (o *karpenterOptions) addFlags(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&o.version, "karpenter-version", "", "Karpenter version whose rules to apply, such as 1.14 or v1.6.4, if it cannot be detected")
 	mustRegister(cmd, "karpenter-version", cobra.NoFileCompletions)
-	cmd.Flags().StringVar(&o.autoscalerArgs, "autoscaler-args", "", "Cluster Autoscaler arguments that your provider hides, such as scale-down-utilization-threshold=0.7,skip-nodes-with-local-storage=true")
+	cmd.Flags().StringVar(&o.autoscalerArgs, "autoscaler-args", "", "Cluster Autoscaler arguments that your provider hides, separated by commas, such as scale-down-utilization-threshold=0.7")
 	mustRegister(cmd, "autoscaler-args", cobra.NoFileCompletions)
 }
 

@@ -196,6 +196,7 @@ func TestRemediesRun(t *testing.T) {
 				return
 			}
 			s.loadWhole(t, recorded)
+			s.loadPatched(t, recorded, commands)
 			var running sync.WaitGroup
 			for _, command := range commands {
 				running.Go(func() {
@@ -299,6 +300,38 @@ func (s *still) loadWhole(t *testing.T, recorded *snapshot.Snapshot) {
 	}
 	for i := range nodes {
 		s.kubeletWithLogs(ctx, t, &nodes[i])
+	}
+}
+
+// loadPatched loads the policies that a command patches. They come after the pods, which they could reject.
+func (s *still) loadPatched(t *testing.T, recorded *snapshot.Snapshot, commands map[string]string) {
+	t.Helper()
+	script := strings.Join(slices.Collect(maps.Values(commands)), "\n")
+	for kind, gvr := range map[string]schema.GroupVersionResource{
+		"LimitRange":              {Version: "v1", Resource: "limitranges"},
+		"ResourceQuota":           {Version: "v1", Resource: "resourcequotas"},
+		"HorizontalPodAutoscaler": {Group: "autoscaling", Version: "v2", Resource: "horizontalpodautoscalers"},
+	} {
+		if !strings.Contains(script, " patch "+gvr.Resource+" ") {
+			continue
+		}
+		data, err := recorded.File("cluster/" + gvr.Resource + ".json")
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, item := range mustJSON[struct {
+			Items []struct {
+				Metadata metav1.ObjectMeta
+				Spec     map[string]any
+			}
+		}](t, data).Items {
+			client, name := s.dynamic.Resource(gvr).Namespace(item.Metadata.Namespace), item.Metadata.Name
+			object := &unstructured.Unstructured{Object: map[string]any{"apiVersion": gvr.GroupVersion().String(), "kind": kind, "metadata": map[string]any{"name": name}, "spec": item.Spec}}
+			if _, err := client.Create(t.Context(), object, metav1.CreateOptions{}); err != nil {
+				t.Fatal(err)
+			}
+			t.Cleanup(func() { _ = client.Delete(context.WithoutCancel(t.Context()), name, metav1.DeleteOptions{}) })
+		}
 	}
 }
 

@@ -107,6 +107,14 @@ func completeClaim(object *unstructured.Unstructured) {
 	}
 }
 
+// completeTemplate gives a container to a Deployment of which only the replicas and the selector matter.
+func completeTemplate(object *unstructured.Unstructured) {
+	path := []string{"spec", "template", "spec", "containers"}
+	if containers, _, _ := unstructured.NestedSlice(object.Object, path...); len(containers) == 0 {
+		_ = unstructured.SetNestedSlice(object.Object, []any{map[string]any{"name": "left-out", "image": "left-out"}}, path...)
+	}
+}
+
 // create makes one object, and gives it its status and, as the API server taints new nodes, its taints.
 func create(ctx context.Context, all dynamic.NamespaceableResourceInterface, recorded *unstructured.Unstructured) (*unstructured.Unstructured, error) {
 	want := recorded.DeepCopy()
@@ -116,6 +124,9 @@ func create(ctx context.Context, all dynamic.NamespaceableResourceInterface, rec
 	completeConditions(want)
 	if want.GetKind() == "NodeClaim" {
 		completeClaim(want)
+	}
+	if want.GetKind() == "Deployment" {
+		completeTemplate(want)
 	}
 	if want.GetKind() == "Pod" {
 		var pod corev1.Pod
