@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -127,7 +128,6 @@ func (a *Node) confinedByVolume(f *report.Finding) {
 		Cautions: report.Warn(report.CautionPrecondition, "Moving to another zone needs a new volume and a copy of the data.")}}
 	if key == corev1.LabelHostname {
 		place, f.Reason, f.ShortFix = a.State.Name(), "LocalVolume", "move the local volume"
-		f.Headline = check.Headline(fmt.Sprintf("pod %s cannot move: only this node has its volume", scaledown.PodName(pod)))
 		f.Remedies = []report.Remedy{{Summary: "Keep the node. Only if the data is disposable, delete the PersistentVolumeClaim and the pod: the next pod gets a new volume on another node.",
 			Cautions: report.Warn(report.CautionDataLoss, "The volume's data is lost. Make sure first that it is replicated or backed up.")}}
 	}
@@ -137,5 +137,8 @@ func (a *Node) confinedByVolume(f *report.Finding) {
 			f.Summary += fmt.Sprintf(" Volume %s can be attached in %s only.", v.Name, place)
 			f.Because = slices.Insert(f.Because, 0, report.Evidence{Source: "api:persistentvolumes/" + v.Name, Field: "spec.nodeAffinity", Value: place, Means: "where the volume is"})
 		}
+	}
+	if key == corev1.LabelHostname {
+		f.Headline = check.Headline(strings.TrimSpace(fmt.Sprintf("pod %s cannot move: only this node has its volume %s", scaledown.PodName(pod), f.Key)))
 	}
 }
