@@ -131,7 +131,7 @@ func setUps() map[string]setUp {
 		"node-daemonset": {nodeMemory: "500Mi", workload: apps("DaemonSet", "", "", guarantee), limit: "400Mi", neighbour: true,
 			outcome: "notChecked", reason: "KubeletStateUnreadable"}, // a Guaranteed pod, and no kubelet serves its configuration here,
 		"node-recreate": {nodeMemory: "800Mi", workload: apps("Deployment", "", "replicas: 2, "+recreate, `{limits: {memory: 256Mi}}`), pods: 2, limit: "400Mi", reason: "NodeAllocatable"},
-		"node-host-port": {nodeMemory: "400Mi", portTaken: true, limit: "400Mi", reason: "NodeAllocatable",
+		"node-host-port": {nodeMemory: "500Mi", neighbour: true, portTaken: true, limit: "400Mi", reason: "NodeAllocatable",
 			workload: apps("Deployment", "", recreate, `{limits: {memory: 256Mi}}, ports: [{containerPort: 8080, hostPort: 8080}]`)},
 
 		"hpa-request": {policy: hpa("maxReplicas: 3"), workload: deployment, after: rollOutAgain, limit: "1Gi", warns: "128Mi per pod instead of 64Mi"},
