@@ -50,7 +50,7 @@ func TestProgramsByExec(t *testing.T) {
 		t.Fatal(err)
 	}
 	inside := "containers/" + containerID[:63] + "0/proc/1/"
-	for file, text := range map[string]string{"cmdline": "java -Xmx1g\n", "status": "Name:\tjava\n", "task/1/schedstat": "1 2 3\n"} {
+	for file, text := range map[string]string{"cmdline": "java MAIN -Xmx1g\n", "status": "Name:\tjava\n", "task/1/schedstat": "1 2 3\n"} {
 		if data, err := fs.ReadFile(snap.Node("n1").Files(), inside+file); string(data) != text || !isContainerFile(inside+file) {
 			t.Errorf("%s: %q, %v", file, data, err)
 		}

@@ -54,17 +54,19 @@ func (j *Judged) causes(at time.Time) []*row {
 		if f.Severity == report.Info || i != lead && (f.Repeats || f.Consequence || covered(findings, i, lead)) {
 			continue
 		}
-		answer := *check.NewAnswer(check.DraftOf(findings, i))
-		if i == lead && j.Report.Answer != nil && j.Report.Answer.Code == f.Code {
+		d := check.DraftOf(findings, i)
+		answer := *check.NewAnswer(d)
+		switch {
+		case f.Subject.Kind == "Node" && mayLeaveBlockers(answer.Fix):
+			d.Remedies = []report.Remedy{{
+				Summary: "Lifting only this blocker may not free the node. Explain the node to get a fix that covers all its blockers.",
+				Steps:   change.ExplainNode(f.Subject.Name),
+			}}
+			answer = *check.NewAnswer(d)
+		case i == lead && j.Report.Answer != nil && j.Report.Answer.Code == f.Code:
 			answer = *j.Report.Answer
 		}
 		answer.More = 0
-		if f.Subject.Kind == "Node" && mayLeaveBlockers(answer.Fix) {
-			answer.Fix = check.FixOf([]report.Remedy{{
-				Summary: "Lifting only this blocker may not free the node. Explain the node to get a fix that covers all its blockers.",
-				Steps:   change.ExplainNode(f.Subject.Name),
-			}})
-		}
 		r := j.row(f, &answer)
 		// A pod that was replaced as intended, or whose last failure is long ago, needs no action now.
 		if f.Past || j.Pods > 0 && j.Down == 0 && (f.Code == report.PodDisrupted || ended(f) && !r.Last.IsZero() && at.Sub(r.Last.Time) > over) {

@@ -88,6 +88,9 @@ func Complete(spec *corev1.PodSpec) {
 		c := &spec.Containers[i]
 		for _, probe := range []*corev1.Probe{c.LivenessProbe, c.ReadinessProbe, c.StartupProbe} {
 			if probe != nil {
+				if probe.ProbeHandler == (corev1.ProbeHandler{}) {
+					probe.Exec = &corev1.ExecAction{}
+				}
 				command(probe.Exec)
 			}
 		}

@@ -98,14 +98,14 @@ func withStrip(history, others []report.Figure) []report.Figure {
 }
 
 // FindingsOfGone are those of a pod that only the history knows, for one container or with "" for all.
-func (p *Pod) FindingsOfGone(container string) []report.Finding {
-	findings := check.OfContainer(check.Apply(PodRules, p), container)
+func (c *Pod) FindingsOfGone(container string) []report.Finding {
+	findings := check.OfContainer(check.Apply(PodRules, c), container)
 	if len(findings) == 0 {
-		findings = p.Quiet()
+		findings = c.Quiet()
 	}
 	check.Order(findings)
 	if len(findings) > 0 && findings[0].Code != report.EvictedNodePressure { // which says so itself
-		findings[0].Figures = append(findings[0].Figures, p.Gone())
+		findings[0].Figures = append(findings[0].Figures, c.Gone())
 	}
 	return findings
 }
