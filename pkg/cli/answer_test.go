@@ -66,7 +66,7 @@ func TestAnswersFitOneScreen(t *testing.T) {
 	for i, question := range questions(t, filepath.Join(recordedNodes, "*", "expect*.json")) {
 		args := slices.Clone(question.Args)
 		for j, arg := range args {
-			if j > 0 && args[j-1] == "-f" {
+			if j > 0 && (args[j-1] == "-f" || args[j-1] == "--prices") {
 				args[j] = filepath.Join(question.dir, arg)
 			}
 		}

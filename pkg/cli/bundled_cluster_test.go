@@ -95,6 +95,15 @@ func (c *bundledCluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		_ = json.NewEncoder(w).Encode(map[string]any{"kind": "ConfigMap", "data": map[string]string{"status": string(status)}})
 		return
 	}
+	if strings.HasSuffix(r.URL.Path, "/selfsubjectrulesreviews") {
+		// A review shows for which namespace an empty list of policies was read. A bundle without one knows no permission.
+		var status any = map[string]any{"incomplete": true}
+		if reviews, _ := c.items("cluster/selfsubjectrulesreviews.authorization.k8s.io.json"); len(reviews) > 0 {
+			status = reviews[0].Object["status"]
+		}
+		_ = json.NewEncoder(w).Encode(map[string]any{"apiVersion": "authorization.k8s.io/v1", "kind": "SelfSubjectRulesReview", "status": status})
+		return
+	}
 	if r.URL.Path == "/apis/karpenter.sh" {
 		served := "v1"
 		if _, ok := c.files["cluster/provisioners.karpenter.sh.json"]; ok {

@@ -156,6 +156,10 @@ func (n *Node) pdbRemedies(pdb *policyv1.PodDisruptionBudget, pods []string) []r
 				r.Steps = change.Scale(w.Object, int64(s.DesiredHealthy)+1)
 				r.Cautions = r.Cautions.And(reverted(w, pod))
 				if w.Kind == "StatefulSet" {
+					// Only plan lists StatefulSets, so the present replicas are taken from the PodDisruptionBudget.
+					if n.in.podsOfController(pod) == int(s.ExpectedPods) {
+						r.Steps = r.Steps.UndoneBy(change.Scale(w.Object, int64(s.ExpectedPods)))
+					}
 					r.Warn(report.CautionPrecondition, "Do this only if the application replicates its data: the new pod starts without any.")
 				}
 			}

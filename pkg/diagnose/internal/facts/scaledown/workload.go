@@ -40,6 +40,16 @@ func (c *Cluster) WorkloadOf(pod *corev1.Pod) (w *facts.Workload, ok bool) {
 	return cmp.Or(w, &facts.Workload{}), w != nil
 }
 
+// podsOfController counts the pods that have the same controller as a pod.
+func (c *Cluster) podsOfController(pod *corev1.Pod) (pods int) {
+	for i := range c.Pods {
+		if other := &c.Pods[i]; other.Namespace == pod.Namespace && ControllerOf(other) == ControllerOf(pod) {
+			pods++
+		}
+	}
+	return pods
+}
+
 // rollsOut reports whether a change of the template replaces the running pods, and is not undone by an operator.
 func rollsOut(w *facts.Workload) bool {
 	return slices.Contains([]string{workload.Deployment.Kind, workload.StatefulSet.Kind, workload.DaemonSet.Kind}, w.Kind) && facts.WrittenBy(w.Meta) == nil
