@@ -29,7 +29,7 @@ func BudgetInvalid(p *Pool) []report.Finding {
 			f.Headline = fmt.Sprintf("invalid disruption budget schedule %q blocks all disruption", check.Cut(schedule, 30))
 			f.Reason, f.Key = "InvalidSchedule", budgetPath(i, "")
 			repair := p.repairSchedule(i)
-			repair.Warn(report.CautionNote, "The API server accepts an invalid schedule, and no NodePool condition reports it.")
+			repair.Warn(report.CautionPrecondition, "The API server accepts an invalid schedule, and no NodePool condition reports it.")
 			f.Remedies = []report.Remedy{repair}
 		case b.NodesError() != nil:
 			f = report.NewFinding(report.BudgetInvalid, report.Proven, p.Subject(),
