@@ -32,7 +32,7 @@ func (c *Cluster) Annotate(all []PodAnnotation, r report.Remedy) report.Remedy {
 		}
 		pods[same] = append(pods[same], a.Pod.Name)
 
-		w, _ := c.WorkloadOf(a.Pod)
+		w, _ := c.workloadOf(a.Pod)
 		switch {
 		case !ControllerOf(a.Pod).Exists(), w.Template != nil && w.Template.Annotations[a.Key] == a.Value:
 			continue

@@ -148,7 +148,7 @@ func (n *Node) pdbRemedies(pdb *policyv1.PodDisruptionBudget, pods []string) []r
 		r := report.Remedy{Summary: fmt.Sprintf("Scale the workload to %d replicas, one more than minAvailable: %d.", int64(s.DesiredHealthy)+1, s.DesiredHealthy),
 			Effect: "with all replicas healthy, the PodDisruptionBudget allows 1 eviction"}
 		if pod := n.PodNamed(pdb.Namespace, strings.TrimPrefix(pods[0], pdb.Namespace+"/")); pod != nil {
-			w, _ := n.in.WorkloadOf(pod)
+			w, _ := n.in.workloadOf(pod)
 			if o := facts.WrittenBy(w.Meta); o != nil {
 				r.Summary = fmt.Sprintf("Configure %s %s for %d replicas, one more than minAvailable: %d. Its operator would revert a direct scale.", o.Kind, check.Cut(o.Name, 80), int64(s.DesiredHealthy)+1, s.DesiredHealthy)
 				r.Steps = change.OpenEditor(change.Object{APIVersion: o.APIVersion, Kind: o.Kind, Namespace: pdb.Namespace, Name: o.Name})

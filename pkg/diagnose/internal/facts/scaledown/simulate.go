@@ -158,7 +158,7 @@ func (c *Cluster) editPods(edits map[change.Object][]change.Edit) (err error) {
 				continue
 			}
 			name := change.Pod(pod.Namespace, pod.Name)
-			w, _ := c.base.WorkloadOf(pod)
+			w, _ := c.base.workloadOf(pod)
 			for _, e := range slices.Concat(edits[name], edits[w.Object]) {
 				if pod, err = patched(pod, e); err != nil {
 					return fmt.Errorf("%s: %w", name, err)

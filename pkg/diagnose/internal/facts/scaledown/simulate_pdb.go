@@ -61,7 +61,7 @@ func (c *Cluster) scale(e change.Edit) {
 	var pods []*corev1.Pod
 	for i := range c.Pods {
 		if pod := &c.Pods[i]; pod.Namespace == e.Namespace && facts.Active(pod) {
-			if w, _ := c.base.WorkloadOf(pod); w.Object == e.Object {
+			if w, _ := c.base.workloadOf(pod); w.Object == e.Object {
 				pods = append(pods, pod)
 			}
 		}

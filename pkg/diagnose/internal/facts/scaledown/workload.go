@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
@@ -31,8 +32,22 @@ func WorkloadName(pod *corev1.Pod) string {
 	return fmt.Sprintf("Pod %s/%s", pod.Namespace, pod.Name)
 }
 
-// WorkloadOf is empty for a pod whose controller is of no built-in kind.
-func (c *Cluster) WorkloadOf(pod *corev1.Pod) (w *facts.Workload, ok bool) {
+// Workload is the part of [facts.Workload] that Go callers reach through diagnose.Removal.
+type Workload struct {
+	change.Object
+	// Meta and Template are nil where the object was not read. A bundle may lack the template's spec.
+	Meta     *metav1.ObjectMeta
+	Template *corev1.PodTemplateSpec
+}
+
+// WorkloadOf is the pod's controller, or the Deployment that controls that. ok is false for other than built-in kinds.
+func (c *Cluster) WorkloadOf(pod *corev1.Pod) (w Workload, ok bool) {
+	of, ok := c.workloadOf(pod)
+	return Workload{of.Object, of.Meta, of.Template}, ok
+}
+
+// workloadOf is empty for a pod whose controller is of no built-in kind.
+func (c *Cluster) workloadOf(pod *corev1.Pod) (w *facts.Workload, ok bool) {
 	if c.workloads == nil {
 		c.workloads = facts.ReadWorkloads(c.Snap)
 	}
@@ -66,7 +81,7 @@ func reverted(w *facts.Workload, pod *corev1.Pod) report.Cautions {
 // InTemplate completes a remedy that changes the template of a pod's workload. spec is a strategic patch of the
 // pod's spec, or nil where the user has to write the change.
 func (c *Cluster) InTemplate(pod *corev1.Pod, spec any, r report.Remedy) report.Remedy {
-	w, ok := c.WorkloadOf(pod)
+	w, ok := c.workloadOf(pod)
 	switch {
 	case ok && w.Kind == workload.ReplicaSet.Kind:
 		r.Steps = change.Describe(w.Object)
