@@ -13,7 +13,7 @@ import (
 // Rules names the rules that answers about node groups follow.
 const Rules = "cluster-autoscaler 1.36 rules"
 
-// Bounds are what holds for the groups of one node pool as a whole: what stops them, or how many nodes may go.
+// Bounds are what holds for the groups of one node pool as a whole: what blocks their scale-down, or how many nodes can be removed.
 func (c Cluster) Bounds(groups []*autoscaler.Group) []report.Finding {
 	c.NoteAutoscaler()
 	c.Gaps.AddError("cluster/events.json", c.EventsErr, "a scale-down cooldown after a scale-up or a failed scale-down cannot be detected", "collect events (list) of all namespaces")
