@@ -3,7 +3,7 @@ package cgroup
 import corev1 "k8s.io/api/core/v1"
 
 // Sandboxed says whether a pod's containers run in one sandbox, in whose cgroup all that they use is counted: gVisor gives each an empty
-// cgroup of its own, Kata Containers none. Such a cgroup tells nothing of its container, and its limits bind nobody.
+// cgroup of its own, Kata Containers none. Such a cgroup shows nothing about its container, and its limits bind nobody.
 func (p PodGroups) Sandboxed(pod *corev1.Pod) bool {
 	used, ok := p.Pod.usedCPU()
 	if !ok || used == 0 {
@@ -37,7 +37,8 @@ func (p PodGroups) Sandboxed(pod *corev1.Pod) bool {
 func (g Group) unused() bool {
 	used, ok := g.usedCPU()
 	held, err := g.MemoryCurrent()
-	return ok && used == 0 && err == nil && held == 0
+	noCPU, noMemory := ok && used == 0, err == nil && held == 0
+	return noCPU && noMemory
 }
 
 // usedCPU is the CPU time in µs of a group's whole life.

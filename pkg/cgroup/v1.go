@@ -90,7 +90,10 @@ func (g V1Group) CPUQuota() (quota, period uint64, err error) {
 
 // isAbsentOrZero: a copy by hand often has the quota alone, and hardly anybody changes the period.
 func isAbsentOrZero(period uint64, err error) bool {
-	return err != nil && notAbsence(err) == nil || err == nil && period == 0
+	if err != nil {
+		return notAbsence(err) == nil
+	}
+	return period == 0
 }
 
 // CPUStat reads cpu.stat, of which throttled_time is in nanoseconds, and cpuacct.usage where it is there.

@@ -13,12 +13,12 @@ import (
 // plainResources are those without a domain that a pod can ask for; storage is a volume's.
 var plainResources = []string{"cpu", "memory", "ephemeral-storage", "storage"}
 
-// CheckAmounts says of requests and limits in a file which of them the API server would refuse, by its field: a name such as CPU or mem would
-// else pass for a device that no node has.
+// CheckAmounts returns an error for a request or limit that the API server would reject. A name such as CPU or mem would otherwise
+// be read as a device that no node has.
 func CheckAmounts(text []byte, path string) error {
 	var object any
 	if json.Unmarshal(text, &object) != nil {
-		return nil // which reading it says better
+		return nil // the decoder gives a better error
 	}
 	return amountsIn(object, path)
 }
@@ -36,7 +36,7 @@ func amountsIn(value any, path string) error {
 			at := strings.TrimPrefix(path+"."+key, ".")
 			amounts, isMap := value[key].(map[string]any)
 			var err error
-			if isMap && (key == "limits" || key == "requests") && (path == "resources" || strings.HasSuffix(path, ".resources")) {
+			if isMap && isResourceList(path, key) {
 				err = checkList(amounts, at)
 			} else {
 				err = amountsIn(value[key], at)
@@ -47,6 +47,11 @@ func amountsIn(value any, path string) error {
 		}
 	}
 	return nil
+}
+
+func isResourceList(path, key string) bool {
+	inResources := path == "resources" || strings.HasSuffix(path, ".resources")
+	return inResources && (key == "limits" || key == "requests")
 }
 
 func checkList(amounts map[string]any, path string) error {

@@ -20,8 +20,8 @@ type field struct {
 	Near string
 }
 
-// CheckFields refuses what the API server would, a field that its kind does not have, where a known one is nearly alike. Others are given
-// back: a newer version may know them. Path is where the object stands in its document.
+// CheckFields rejects unknown fields that resemble a known one, and returns the other unknown fields, which a newer version may
+// define. path is the object's position in its document.
 func CheckFields(data []byte, path string, kind any) (others []string, err error) {
 	var misspelled []string
 	for _, f := range unknownFields(data, path, kind) {
@@ -40,19 +40,19 @@ func CheckFields(data []byte, path string, kind any) (others []string, err error
 func unknownFields(data []byte, path string, kind any) []field {
 	var object any
 	if json.Unmarshal(data, &object) != nil {
-		return nil // which reading it says better
+		return nil // the decoder gives a better error
 	}
 	return unknown(object, path, reflect.TypeOf(kind))
 }
 
-// readsItself are types whose fields their own code decides.
-var readsItself = []reflect.Type{reflect.TypeFor[json.Unmarshaler](), reflect.TypeFor[encoding.TextUnmarshaler]()}
+// unmarshalers are types whose fields their own code decides.
+var unmarshalers = []reflect.Type{reflect.TypeFor[json.Unmarshaler](), reflect.TypeFor[encoding.TextUnmarshaler]()}
 
 func unknown(value any, path string, t reflect.Type) []field {
 	for t.Kind() == reflect.Pointer {
 		t = t.Elem()
 	}
-	if slices.ContainsFunc(readsItself, reflect.PointerTo(t).Implements) {
+	if slices.ContainsFunc(unmarshalers, reflect.PointerTo(t).Implements) {
 		return nil
 	}
 	var out []field
@@ -101,7 +101,7 @@ func inside(fields map[string]reflect.Type, key string) string {
 		for of.Kind() == reflect.Pointer {
 			of = of.Elem()
 		}
-		if of.Kind() != reflect.Struct || slices.ContainsFunc(readsItself, reflect.PointerTo(of).Implements) {
+		if of.Kind() != reflect.Struct || slices.ContainsFunc(unmarshalers, reflect.PointerTo(of).Implements) {
 			continue
 		}
 		if _, has := fieldsOf(of)[key]; has {

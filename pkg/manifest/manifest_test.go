@@ -12,8 +12,8 @@ import (
 
 const pod = "apiVersion: v1\nkind: Pod\nmetadata:\n  name: a\n"
 
-// told is what was read, or the error behind "!".
-func told(objects []Object, err error) string {
+// summary is what was read, or the error behind "!".
+func summary(objects []Object, err error) string {
 	if err != nil {
 		return "!" + err.Error()
 	}
@@ -54,7 +54,7 @@ func TestParse(t *testing.T) {
 		{"a template of Helm", "kind: Pod\nspec: {{ .Values.spec }}\n", "!f: not an object in YAML or JSON: "},
 		{"no text", "kind: Pod\x00", "!f: not text: it contains a NUL byte"},
 	} {
-		got := told(Parse([]byte(c.text), "f"))
+		got := summary(Parse([]byte(c.text), "f"))
 		if got != c.want && !(c.want != "" && c.want[0] == '!' && strings.HasPrefix(got, c.want)) {
 			t.Errorf("%s: %s, want %s", c.name, got, c.want)
 		}
@@ -104,7 +104,7 @@ func TestRead(t *testing.T) {
 			names = append(names, name)
 		}
 		want := strings.ReplaceAll(c.want, "DIR: ", "DIR/one.yaml: ")
-		got := strings.ReplaceAll(filepath.ToSlash(told(Read(strings.NewReader(pod), names, c.recursive))), filepath.ToSlash(dir), "DIR")
+		got := strings.ReplaceAll(filepath.ToSlash(summary(Read(strings.NewReader(pod), names, c.recursive))), filepath.ToSlash(dir), "DIR")
 		if got != want && !(want[0] == '!' && strings.HasPrefix(got, want)) {
 			t.Errorf("%q, recursive %v: %s, want %s", c.names, c.recursive, got, want)
 		}

@@ -28,7 +28,7 @@ type Object struct {
 	template string // what a template would still fill in there, "" for nothing
 }
 
-// Wrap makes an error one of the object. Where something is still to be filled in it says so, since that is nearly always the cause.
+// Wrap adds the object's position to an error. It mentions an unrendered template, because that is nearly always the cause.
 func (o Object) Wrap(err error) error {
 	if o.template != "" {
 		return fmt.Errorf("%s: %w; it contains %s, so render the template first, for example with helm template", o.Place, err, o.template)
@@ -36,7 +36,7 @@ func (o Object) Wrap(err error) error {
 	return fmt.Errorf("%s: %w", o.Place, err)
 }
 
-// Kinds tells what there is, such as "2 ConfigMaps and 1 Service of app.yaml".
+// Kinds summarizes the objects, such as "2 ConfigMaps and 1 Service of app.yaml".
 func Kinds(objects []Object) string {
 	count := map[string]int{}
 	var files []string
@@ -54,14 +54,14 @@ func Kinds(objects []Object) string {
 		}
 		kinds = append(kinds, fmt.Sprintf("%d %s%s", count[kind], kind, plural))
 	}
-	if len(files) > mostNamed {
-		files = append(files[:mostNamed], fmt.Sprintf("%d more files", len(files)-mostNamed))
+	if len(files) > maxNamedFiles {
+		files = append(files[:maxNamedFiles], fmt.Sprintf("%d more files", len(files)-maxNamedFiles))
 	}
 	return strings.Join(kinds, ", ") + " of " + strings.Join(files, ", ")
 }
 
-// mostNamed is how many files are named.
-const mostNamed = 3
+// maxNamedFiles is how many files are named.
+const maxNamedFiles = 3
 
 // Parse reads the objects of a text: documents of YAML, or objects of JSON one after the other. Lists are taken apart.
 func Parse(data []byte, file string) ([]Object, error) {
@@ -96,7 +96,7 @@ func Parse(data []byte, file string) ([]Object, error) {
 	return objects, nil
 }
 
-// toJSON refuses a key that stands twice. JSON is not read as YAML, which knows no characters that are escaped in two halves.
+// toJSON rejects a duplicate key. JSON is not parsed as YAML, which does not support escaped surrogate pairs.
 func toJSON(document []byte) ([]byte, error) {
 	var object any
 	twice, err := kjson.UnmarshalStrict(document, &object)
@@ -181,7 +181,7 @@ func (o Object) items(nested bool) ([]Object, error) {
 	return objects, nil
 }
 
-// withKind says what an item is where only its list does, as in an answer of the API server.
+// withKind adds the kind to an item of a typed list, as in a response of the API server.
 func withKind(item []byte, apiVersion, kind string) []byte {
 	var fields map[string]json.RawMessage
 	if json.Unmarshal(item, &fields) != nil || fields == nil || fields["kind"] != nil {
@@ -198,7 +198,7 @@ func withKind(item []byte, apiVersion, kind string) []byte {
 	return with
 }
 
-// Text takes off a byte order mark, and turns UTF-16 into UTF-8, which shells of Windows write.
+// Text removes byte order marks, and converts UTF-16, which Windows shells write, to UTF-8.
 func Text(data []byte) ([]byte, error) {
 	text, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), data)
 	text = bytes.ReplaceAll(text, []byte("\n\ufeff"), []byte("\n")) // of a file that was put behind another
@@ -231,7 +231,8 @@ func documents(text []byte) [][]byte {
 			rest = bytes.TrimSpace(rest)
 			content = len(rest) > 0 && rest[0] != '#'
 		} else {
-			content = content || len(line) > 0 && line[0] != '#' && string(line) != "..."
+			ignorable := len(line) == 0 || line[0] == '#' || string(line) == "..."
+			content = content || !ignorable
 		}
 		at += len(whole)
 	}

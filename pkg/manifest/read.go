@@ -59,7 +59,8 @@ func Read(in io.Reader, names []string, recursive bool) ([]Object, error) {
 // beside them may hold anything.
 func (o *Object) admit() (err error) {
 	o.JSON, err = intake.JSON(o.JSON)
-	if err != nil && (o.Kind == "NodePool" || o.Kind == "PodDisruptionBudget" || bytes.Contains(o.JSON, []byte(`"containers"`))) {
+	readByCommands := o.Kind == "NodePool" || o.Kind == "PodDisruptionBudget" || bytes.Contains(o.JSON, []byte(`"containers"`))
+	if err != nil && readByCommands {
 		return o.Wrap(err)
 	}
 	return nil

@@ -297,9 +297,9 @@ func (b *Builder) listGaps(l *builtList, path string, pods bool) {
 
 // countsOf lists counts, such as "2 ConfigMap, 1 Service".
 func countsOf(counts map[string]int) string {
-	const most = 10
+	const maxKinds = 10
 	var parts []string
-	for _, kind := range slices.Sorted(maps.Keys(counts))[:min(len(counts), most)] {
+	for _, kind := range slices.Sorted(maps.Keys(counts))[:min(len(counts), maxKinds)] {
 		parts = append(parts, fmt.Sprintf("%d %s", counts[kind], kind))
 	}
 	return strings.Join(parts, ", ")

@@ -47,8 +47,10 @@ func (s *Snapshot) checkKernelFile(at, name string, data []byte) error {
 
 // endsInNewline reports whether the kernel always ends this file with one.
 func endsInNewline(name string) bool {
-	return strings.HasPrefix(name, "sys/fs/cgroup/") || strings.HasPrefix(name, "sys/devices/system/") ||
-		strings.HasPrefix(name, "proc/") && path.Base(name) != "cmdline"
+	if strings.HasPrefix(name, "proc/") {
+		return path.Base(name) != "cmdline"
+	}
+	return strings.HasPrefix(name, "sys/fs/cgroup/") || strings.HasPrefix(name, "sys/devices/system/")
 }
 
 // isTerminated allows for the NUL that some sysfs files have after their newline.

@@ -10,7 +10,7 @@ import (
 
 // An API server fills in what objects leave out. Those of old Kubernetes did not do that for all that rules go by.
 
-// withAllocatable gives nodes that tell only their capacity the allocatable that the API server of later versions writes.
+// withAllocatable gives nodes that report only their capacity the allocatable that the API server of later versions writes.
 func withAllocatable(read func() ([]corev1.Node, error)) func() ([]corev1.Node, error) {
 	return sync.OnceValues(func() ([]corev1.Node, error) {
 		nodes, err := read()

@@ -11,7 +11,7 @@ func scanGaps(data []byte) ([]Gap, bool) {
 	}
 	gaps := make([]Gap, 0, bytes.Count(data, []byte("{")))
 	for !s.take(']') {
-		if len(gaps) > 0 && !s.take(',') || !s.take('{') {
+		if (len(gaps) > 0 && !s.take(',')) || !s.take('{') {
 			return nil, false
 		}
 		var g Gap
@@ -30,9 +30,9 @@ func scanGaps(data []byte) ([]Gap, bool) {
 			case string(key) == "path" && g.Path == "":
 				g.Path = string(value)
 			case string(key) == "reason" && g.Reason == "":
-				g.Reason = s.again(value)
+				g.Reason = s.intern(value)
 			case string(key) == "detail" && g.Detail == "":
-				g.Detail = s.again(value)
+				g.Detail = s.intern(value)
 			default:
 				return nil, false
 			}
@@ -82,8 +82,8 @@ func (s *scanner) text() ([]byte, bool) {
 	return text, true
 }
 
-// again is a text that was read before, or a new one.
-func (s *scanner) again(text []byte) string {
+// intern reuses the string of a text that was read recently.
+func (s *scanner) intern(text []byte) string {
 	i := len(text) % len(s.last)
 	if s.last[i] != string(text) {
 		s.last[i] = string(text)

@@ -209,7 +209,7 @@ func (d *decoder[T, P]) items() []T {
 func (d *decoder[T, P]) result() any { return d.items() }
 
 func decodeItem[T any, P object[T]](raw []byte, item *T, want schema.GroupVersionKind) ([]byte, error) {
-	const mostRepairs = 20
+	const maxRepairs = 20
 	for repairs := 0; ; repairs++ {
 		if err := checkItem(raw); err != nil {
 			return nil, err
@@ -221,7 +221,7 @@ func decodeItem[T any, P object[T]](raw []byte, item *T, want schema.GroupVersio
 		if err = kjson.UnmarshalCaseSensitivePreserveInts(raw, item); err == nil {
 			break
 		}
-		if raw = withQuotes(raw, err); raw == nil || repairs == mostRepairs {
+		if raw = withQuotes(raw, err); raw == nil || repairs == maxRepairs {
 			return nil, err
 		}
 		*item = *new(T)
@@ -236,7 +236,7 @@ func decodeItem[T any, P object[T]](raw []byte, item *T, want schema.GroupVersio
 	return raw, nil
 }
 
-// checkItem refuses what would take too much memory or time to decode.
+// checkItem rejects what would take too much memory or time to decode.
 func checkItem(raw []byte) error {
 	if len(raw) > maxItemValues && bytes.Count(raw, []byte(",")) > maxItemValues {
 		return fmt.Errorf("more than %d values", maxItemValues)
@@ -248,7 +248,10 @@ func checkItem(raw []byte) error {
 // loses quotes. It returns nil for any other error.
 func withQuotes(raw []byte, err error) []byte {
 	var wrong *json.UnmarshalTypeError
-	if !errors.As(err, &wrong) || wrong.Type.Kind() != reflect.String || wrong.Value != "number" && wrong.Value != "bool" || wrong.Offset > int64(len(raw)) {
+	if !errors.As(err, &wrong) || wrong.Offset > int64(len(raw)) {
+		return nil
+	}
+	if scalar := wrong.Value == "number" || wrong.Value == "bool"; !scalar || wrong.Type.Kind() != reflect.String {
 		return nil
 	}
 	end := int(wrong.Offset)
@@ -257,7 +260,9 @@ func withQuotes(raw []byte, err error) []byte {
 		start--
 	}
 	// The offset is of no use if the error comes from a type that decodes itself.
-	if start == 0 || end == len(raw) || !strings.ContainsRune(":,[", rune(raw[start-1])) || !strings.ContainsRune(",]} ", rune(raw[end])) || !json.Valid(raw[start:end]) {
+	beginsValue := start > 0 && strings.ContainsRune(":,[", rune(raw[start-1]))
+	endsValue := end < len(raw) && strings.ContainsRune(",]} ", rune(raw[end]))
+	if !beginsValue || !endsValue || !json.Valid(raw[start:end]) {
 		return nil
 	}
 	return slices.Concat(raw[:start], []byte(`"`), raw[start:end], []byte(`"`), raw[end:])
@@ -271,5 +276,7 @@ var sameFields = map[string]string{
 // isOther reports whether an item names a kind or version that is not want's.
 // One that names neither is what the file's name promises.
 func isOther(apiVersion, kind string, want schema.GroupVersionKind) bool {
-	return kind != "" && kind != want.Kind || apiVersion != "" && cmp.Or(sameFields[apiVersion], apiVersion) != want.GroupVersion().String()
+	otherKind := kind != "" && kind != want.Kind
+	otherVersion := apiVersion != "" && cmp.Or(sameFields[apiVersion], apiVersion) != want.GroupVersion().String()
+	return otherKind || otherVersion
 }

@@ -24,8 +24,8 @@ func (n *Node) Log(name string) (io.ReadCloser, error) {
 		data, err := n.File(name)
 		return io.NopCloser(bytes.NewReader(data)), err
 	}
-	const mostKept = 1 << 20
-	if info, err := n.s.tree.Stat(path); err != nil || info.Size() > mostKept {
+	const maxKeptBytes = 1 << 20
+	if info, err := n.s.tree.Stat(path); err != nil || info.Size() > maxKeptBytes {
 		return n.streamLog(path, name)
 	}
 	// Every pod of the node asks for its log, and masking takes longer than parsing.
@@ -35,10 +35,10 @@ func (n *Node) Log(name string) (io.ReadCloser, error) {
 			return nil, err
 		}
 		defer log.Close()
-		return io.ReadAll(io.LimitReader(log, mostKept))
+		return io.ReadAll(io.LimitReader(log, maxKeptBytes))
 	}))
 	data, err := read.(func() ([]byte, error))()
-	if err != nil || len(data) == mostKept {
+	if err != nil || len(data) == maxKeptBytes {
 		return n.streamLog(path, name)
 	}
 	return io.NopCloser(bytes.NewReader(data)), nil
@@ -65,8 +65,8 @@ func (n *Node) streamLog(path, name string) (io.ReadCloser, error) {
 	}{mask.LogReader(in), log}, nil
 }
 
-// stream opens a file to be read as it comes. In a folder it may have up to most bytes.
-func (s *Snapshot) stream(path string, most int64, tooLarge error) (io.ReadCloser, error) {
+// stream opens a file to be read as it comes. In a folder it may have up to maxBytes.
+func (s *Snapshot) stream(path string, maxBytes int64, tooLarge error) (io.ReadCloser, error) {
 	t, ok := s.tree.(*dirTree)
 	if !ok {
 		data, err := s.read(path)
@@ -80,7 +80,7 @@ func (s *Snapshot) stream(path string, most int64, tooLarge error) (io.ReadClose
 	if err == nil {
 		err = regular(info.Mode())
 	}
-	if err == nil && info.Size() > most {
+	if err == nil && info.Size() > maxBytes {
 		err = tooLarge
 	}
 	if err != nil {

@@ -19,7 +19,7 @@ type loss struct {
 	nodes map[string]bool
 }
 
-const mostNamed = 3
+const maxNamedLosses = 3
 
 // add notes an item that failed with err, if it did. source names its file where that is not the list's own.
 func (l *loss) add(source string, item objectstream.Item, err error) error {
@@ -33,7 +33,7 @@ func (l *loss) add(source string, item objectstream.Item, err error) error {
 		l.nodes = map[string]bool{}
 	}
 	l.nodes[objectstream.String(item.JSON, "spec", "nodeName")] = true
-	if len(l.first) == mostNamed {
+	if len(l.first) == maxNamedLosses {
 		return nil
 	}
 	place := fmt.Sprintf("line %d", item.Line)
@@ -52,7 +52,7 @@ func (l *loss) join(other *loss) {
 		l.nodes = map[string]bool{}
 	}
 	l.count += other.count
-	l.first = append(l.first, other.first[:min(len(other.first), mostNamed-len(l.first))]...)
+	l.first = append(l.first, other.first[:min(len(other.first), maxNamedLosses-len(l.first))]...)
 	maps.Copy(l.nodes, other.nodes)
 }
 
@@ -85,7 +85,10 @@ func (s *Snapshot) lostOf(path string) (Gap, bool) {
 		return Gap{}, false
 	}
 	lost, err := read()
-	if err != nil || lost.count == 0 || ofNode && !lost.onNode(node) {
+	if err != nil || lost.count == 0 {
+		return Gap{}, false
+	}
+	if ofNode && !lost.onNode(node) {
 		return Gap{}, false
 	}
 	return lost.gap(path), true
@@ -106,7 +109,8 @@ func (s *Snapshot) Unreadable() []Gap {
 		case err == nil && lost.count > 0:
 			gaps = append(gaps, lost.gap(path))
 		case slices.ContainsFunc(gaps, func(g Gap) bool { return g.Path == path }):
-		case err != nil && !errors.As(err, &known) && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, ErrNotCollected):
+		case errors.Is(err, fs.ErrNotExist), errors.Is(err, ErrNotCollected):
+		case err != nil && !errors.As(err, &known):
 			gaps = append(gaps, Gap{Path: path, Reason: Reason(err), Detail: strings.TrimPrefix(err.Error(), path+": ")})
 		}
 	}

@@ -73,7 +73,8 @@ func ReadPacked(packed []byte) (*Snapshot, error) {
 	for line := range strings.Lines(index) {
 		number, name, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " ")
 		size, err := strconv.Atoi(number)
-		if err != nil || size < 0 || size > len(rest) || checkPath(name) != nil {
+		inRange := size >= 0 && size <= len(rest)
+		if err != nil || !inRange || checkPath(name) != nil {
 			return nil, errPacked
 		}
 		if err := b.addFile(name, rest[:size:size]); err != nil {

@@ -11,7 +11,7 @@ import (
 )
 
 // A report as an HTML page holds its bundle as a link that saves it. The page may have
-// been saved by a browser, which writes its markup anew, or sent by mail, so it is read as
+// been saved by a browser, which rewrites its markup, or sent by mail, so it is read as
 // markup, and only as far as the link.
 
 // PageLink begins the address of that link; the archive follows in base64.
@@ -28,7 +28,7 @@ func isPage(r *bufio.Reader) bool {
 	return bytes.HasPrefix(start, []byte("<")) || isMail(start)
 }
 
-// isMail tells the format of a mail, which is that of such a single file.
+// isMail detects MIME, the format of such a single file.
 func isMail(start []byte) bool {
 	return bytes.HasPrefix(start, []byte("From: ")) || bytes.HasPrefix(start, []byte("MIME-Version: "))
 }
@@ -123,14 +123,14 @@ func (p *pageScanner) skipComment() error {
 
 // name reads one up to what ends it; no name that matters is longer than some letters.
 func (p *pageScanner) name() (name string, end byte, err error) {
-	const most = 16
+	const maxLength = 16
 	var b strings.Builder
 	for {
 		c, err := p.next()
-		if err != nil || isBlank(c) || c == '>' || c == '=' || c == '/' {
+		if err != nil || isBlank(c) || strings.IndexByte(">=/", c) >= 0 {
 			return strings.ToLower(b.String()), c, err
 		}
-		if b.Len() < most {
+		if b.Len() < maxLength {
 			b.WriteByte(c)
 		}
 	}
@@ -145,7 +145,7 @@ func (p *pageScanner) attribute(tag string, before byte) (value io.Reader, end b
 		name, end, err = p.name()
 	}
 	for isBlank(end) && err == nil { // before a = or the next attribute
-		if next, _ := p.r.Peek(1); len(next) == 0 || next[0] != '=' && !isBlank(next[0]) {
+		if next, _ := p.r.Peek(1); len(next) == 0 || (next[0] != '=' && !isBlank(next[0])) {
 			return nil, end, nil
 		}
 		end, err = p.next()
@@ -175,7 +175,7 @@ func (p *pageScanner) attribute(tag string, before byte) (value io.Reader, end b
 	return nil, v.end, err
 }
 
-func isBlank(c byte) bool { return c == ' ' || c == '\n' || c == '\r' || c == '\t' || c == '\f' }
+func isBlank(c byte) bool { return strings.IndexByte(" \n\r\t\f", c) >= 0 }
 
 // pageValue is that of an attribute, without the blanks in it.
 type pageValue struct {
@@ -196,6 +196,13 @@ func (v *pageValue) has(prefix string) bool {
 	return true
 }
 
+func (v *pageValue) endsAt(c byte) bool {
+	if v.quote != 0 {
+		return c == v.quote
+	}
+	return isBlank(c) || c == '>'
+}
+
 func (v *pageValue) next() (byte, error) {
 	for !v.ended {
 		c, err := v.p.next()
@@ -204,7 +211,7 @@ func (v *pageValue) next() (byte, error) {
 			return 0, io.ErrUnexpectedEOF
 		case err != nil:
 			return 0, err
-		case v.quote == 0 && (isBlank(c) || c == '>') || v.quote != 0 && c == v.quote:
+		case v.endsAt(c):
 			v.ended, v.end = true, c
 		case c == '%': // a browser may write a line break so
 			ahead, _ := v.p.r.Peek(2)

@@ -20,13 +20,13 @@ import (
 // People save objects by hand: as YAML, as one object, a line each, or in the encoding of their shell. CustomList hands out a list in
 // JSON, which is what `collect` writes and the API server answers.
 
-// mostSavedValues bounds a text that is no JSON, whose values take some hundred times their bytes.
-const mostSavedValues = 10_000_000
+// maxSavedValues bounds a text that is no JSON, whose values take some hundred times their bytes.
+const maxSavedValues = 10_000_000
 
 // savedList is what such a file would be as a list in JSON. One with objects of other kinds alone, such as the API server's refusal, is
 // none: it does not say that there are no objects of the resource.
 func savedList(data []byte, resource string) ([]byte, error) {
-	if n := bytes.Count(data, []byte("\n")) + bytes.Count(data, []byte(",")); n > mostSavedValues {
+	if n := bytes.Count(data, []byte("\n")) + bytes.Count(data, []byte(",")); n > maxSavedValues {
 		return nil, fmt.Errorf("a text of %d values: %w", n, ErrTooManyEntries)
 	}
 	objects, err := manifest.Parse(data, "the list")
@@ -70,7 +70,7 @@ func (s *Snapshot) listFile(resource string) (data []byte, name string, err erro
 		switch {
 		case savedErr == nil:
 			data = saved
-		case !bytes.HasPrefix(bytes.TrimSpace(data), []byte("{")): // else what is wrong with its JSON tells more
+		case !bytes.HasPrefix(bytes.TrimSpace(data), []byte("{")): // otherwise the JSON error is more useful
 			return nil, name, fmt.Errorf("%s: %w", name, savedErr)
 		}
 	}

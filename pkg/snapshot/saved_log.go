@@ -2,26 +2,26 @@ package snapshot
 
 import "regexp"
 
-// ofKubelet is a line of a kubelet's log, or of a program that has the kubelet within it: with the host's name before it, as the journal
+// kubeletLine is a line of a kubelet's log, or of a program that has the kubelet within it: with the host's name before it, as the journal
 // gives it, or by the head that the kubelet itself writes.
-var ofKubelet = regexp.MustCompile(`(?m)^(?:[A-Z][a-z]{2} [ 0-9]{2} [0-9:]{8}(?:\.[0-9]{1,9})?|[0-9]{4}-[0-9]{2}-[0-9]{2}T\S{1,40}) ([A-Za-z0-9.-]{1,253}) (?:kubelet|kubenswrapper|k3s|rke2|microk8s|k0s|hyperkube)\S{0,40}: |^[IWEF][0-9]{4} [0-9:.]{8,20} +[0-9]+ [\w.-]+\.go:[0-9]+\] `)
+var kubeletLine = regexp.MustCompile(`(?m)^(?:[A-Z][a-z]{2} [ 0-9]{2} [0-9:]{8}(?:\.[0-9]{1,9})?|[0-9]{4}-[0-9]{2}-[0-9]{2}T\S{1,40}) ([A-Za-z0-9.-]{1,253}) (?:kubelet|kubenswrapper|k3s|rke2|microk8s|k0s|hyperkube)\S{0,40}: |^[IWEF][0-9]{4} [0-9:.]{8,20} +[0-9]+ [\w.-]+\.go:[0-9]+\] `)
 
-// ofItsNode is where a kubelet names the node that it is of.
-var ofItsNode = regexp.MustCompile(`\bnode="([a-z0-9.-]{1,253})"`)
+// nodeAttribute is where a kubelet names the node that it is of.
+var nodeAttribute = regexp.MustCompile(`\bnode="([a-z0-9.-]{1,253})"`)
 
-// ofKernel is a line of a kernel's log, told by its stamp, by who wrote it, or by what it says of killed processes.
-var ofKernel = regexp.MustCompile(`(?m)^(?:<[0-9]{1,3}>)?\[ *[0-9]{1,9}\.[0-9]{6}\] |^[^\n]{0,80} ([A-Za-z0-9.-]{1,253}) kernel: |invoked oom-killer: |oom-kill:constraint=| killed as a result of limit of |Memory cgroup (?:out of memory|stats for)|Out of memory: Kill|Killed process [0-9]+ \(`)
+// kernelLine is a line of a kernel's log, recognized by its timestamp, its sender, or the text of an OOM kill.
+var kernelLine = regexp.MustCompile(`(?m)^(?:<[0-9]{1,3}>)?\[ *[0-9]{1,9}\.[0-9]{6}\] |^[^\n]{0,80} ([A-Za-z0-9.-]{1,253}) kernel: |invoked oom-killer: |oom-kill:constraint=| killed as a result of limit of |Memory cgroup (?:out of memory|stats for)|Out of memory: Kill|Killed process [0-9]+ \(`)
 
 // readLog makes a bundle of a kubelet's or a kernel's log alone, or of both in one journal; nil for another text.
 func readLog(data []byte) (*Snapshot, error) {
-	const look = 64 << 10 // a log tells what it is at its beginning
-	start := data[:min(look, len(data))]
-	byKubelet, byKernel := ofKubelet.FindSubmatch(start), ofKernel.FindSubmatch(data)
+	const sniffBytes = 64 << 10 // the start of a log identifies it
+	start := data[:min(sniffBytes, len(data))]
+	byKubelet, byKernel := kubeletLine.FindSubmatch(start), kernelLine.FindSubmatch(data)
 	if byKubelet == nil && byKernel == nil {
 		return nil, nil
 	}
 	node := UnnamedNode
-	for _, host := range [][][]byte{byKubelet, byKernel, ofItsNode.FindSubmatch(start)} {
+	for _, host := range [][][]byte{byKubelet, byKernel, nodeAttribute.FindSubmatch(start)} {
 		if host != nil && isElement(string(host[1])) {
 			node = string(host[1])
 			break

@@ -12,7 +12,8 @@ const (
 func (s *Snapshot) OnlyLog() (node string, ok bool) {
 	_, podsErr := s.Pods()
 	_, nodesErr := s.Nodes()
-	if names := s.nodeNames(); s.manifest.CapturedAt.IsZero() && Reason(podsErr) == ReasonNotCollected && nodesErr != nil && len(names) == 1 {
+	noObjects := Reason(podsErr) == ReasonNotCollected && nodesErr != nil
+	if names := s.nodeNames(); s.manifest.CapturedAt.IsZero() && noObjects && len(names) == 1 {
 		return names[0], true
 	}
 	return "", false

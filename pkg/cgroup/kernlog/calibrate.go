@@ -68,7 +68,7 @@ func (p *parser) anchorUptime() {
 	}
 	for _, r := range slices.Backward(p.reports) {
 		id := containerID(r.TaskMemcg)
-		if id == "" || r.GroupKill == "" || !r.Time.HasUptime || r.Time.HasWall || r.Time.HasLocal {
+		if id == "" || r.GroupKill == "" || !r.Time.onlyUptime() {
 			continue
 		}
 		if run, _ := p.clock.Run(id); run.OOMKilled && !run.Finished.IsZero() {

@@ -19,12 +19,12 @@ type Clock struct {
 	Captured time.Time
 	// Zone is the node's, nil if it is not known.
 	Zone *time.Location
-	// Ended tells when a container ended, by the runtime's ID: a kill that the log
+	// Ended returns when a container ended, by the runtime's ID: a kill that the log
 	// has of it was then.
 	Ended func(container string) (time.Time, bool)
 	// OOMKilled are the ends of containers that were killed, whoever the runtime says it was.
 	OOMKilled []time.Time
-	// Run tells when a container of this node ran, by the runtime's ID. Its kills calibrate the log's dates, and show which
+	// Run returns when a container of this node ran, by the runtime's ID. Its kills calibrate the log's dates, and show which
 	// cgroups are the node's.
 	Run func(container string) (Run, bool)
 	// NoPodKilled: the cgroup of all pods counts no OOM kill.
@@ -37,7 +37,7 @@ type Stamp struct {
 	HasUptime bool
 	Wall      time.Time
 	HasWall   bool
-	// Local is what the node's clock showed, as if it were UTC, where nothing tells
+	// Local is what the node's clock showed, as if it were UTC, where nothing gives
 	// its zone; the year is 0 if that is not known either.
 	Local    time.Time
 	HasLocal bool
@@ -148,7 +148,7 @@ func zoneOffset(zone []byte) (time.Duration, bool) {
 	if hours, ok := zones[string(zone)]; ok {
 		return hours * time.Hour, true
 	}
-	if len(zone) < 3 || zone[0] != '+' && zone[0] != '-' {
+	if len(zone) < 3 || (zone[0] != '+' && zone[0] != '-') {
 		return 0, false
 	}
 	for _, l := range []string{"-07", "-0700", "-07:00"} {
@@ -173,3 +173,5 @@ func within(a, b Stamp, d time.Duration) bool {
 	}
 	return true
 }
+
+func (s Stamp) onlyUptime() bool { return s.HasUptime && !s.HasWall && !s.HasLocal }

@@ -3,6 +3,7 @@ package kernlog
 import (
 	"bytes"
 	"strings"
+	"unicode"
 	"unicode/utf8"
 )
 
@@ -32,7 +33,7 @@ func shaped(text []byte, shape string) bool {
 		case '_':
 			ok = isDigit(c) || c == ' '
 		case 'a':
-			ok = c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z'
+			ok = c < utf8.RuneSelf && unicode.IsLetter(rune(c))
 		default:
 			ok = c == shape[i]
 		}
@@ -90,7 +91,8 @@ const betweenCells = " \t|,;\""
 // dateEnd is where a date ends that may go on behind its seconds with a fraction, and with such signs of a zone.
 func dateEnd(b []byte, zone string) int {
 	end := len("2026-11-30 02:46:02")
-	for end < len(b) && (isDigit(b[end]) || b[end] == '.' || shaped(b[end:], ",000") || strings.IndexByte(zone, b[end]) >= 0) {
+	inFraction := func(i int) bool { return isDigit(b[i]) || b[i] == '.' || shaped(b[i:], ",000") }
+	for end < len(b) && (inFraction(end) || strings.IndexByte(zone, b[end]) >= 0) {
 		end++
 	}
 	return end
@@ -104,7 +106,7 @@ func (h *head) cutSpacedDate(b []byte) []byte {
 	rest := bytes.TrimPrefix(b[end:], []byte(" "))
 	for {
 		word, after, ok := cutWord(rest)
-		if _, known := zoneOffset(word); !ok || !known && !isZoneName(word) {
+		if _, known := zoneOffset(word); !ok || (!known && !isZoneName(word)) {
 			return rest
 		}
 		if h.zone == nil {
@@ -157,5 +159,5 @@ func isMonthName(word []byte) bool {
 			return false
 		}
 	}
-	return digits == 0 || digits <= 2 && others > 0
+	return digits == 0 || (digits <= 2 && others > 0)
 }

@@ -183,7 +183,8 @@ func (e *entry) record() (head, []byte) {
 	if e.host != "" {
 		h.host = []byte(e.host)
 	}
-	if e.hasSender && e.transport != "kernel" && (e.transport != "" || e.writer != "kernel") {
+	fromKernel := e.transport == "kernel" || (e.transport == "" && e.writer == "kernel")
+	if e.hasSender && !fromKernel {
 		h.foreign, h.writer = true, []byte(e.writer)
 	}
 	if e.fromDmesg {

@@ -110,7 +110,7 @@ func kindOf(text []byte) (kind, []byte) {
 // killPhrases are what each line of a kill has one of, whatever stands before.
 var killPhrases = [][]byte{[]byte("Killed process "), []byte("of memory: Kill process "), []byte("Sending SIGKILL to cgroup"), []byte(" invoked oom-killer"), []byte("oom-kill:constraint=")}
 
-// speaksOfKill says whether a line that was not understood tells of a kill.
+// speaksOfKill reports whether an unparsed line mentions a kill.
 func speaksOfKill(line []byte) bool {
 	for _, phrase := range killPhrases {
 		if bytes.Contains(line, phrase) {

@@ -33,7 +33,8 @@ func (p *parser) line(number int, line []byte) {
 	if !h.known {
 		h, message = splitPrefixed(text)
 	}
-	if p.prior.known && indent > p.prior.indent && (!h.known || p.prior.foreign) {
+	belowRecord := p.prior.known && indent > p.prior.indent
+	if belowRecord && (!h.known || p.prior.foreign) {
 		// The rest of a message of several lines, whatever it looks like, or a
 		// record's dictionary.
 		switch {
@@ -58,7 +59,10 @@ func (p *parser) line(number int, line []byte) {
 // cutKlog takes "I0601 23:23:10.446437   13604 utils.go:240] " off, which minikube has before each line that it quotes of a node's log.
 func cutKlog(line []byte) []byte {
 	const least = len("I0601 23:23:10.446437 ")
-	if len(line) < least || bytes.IndexByte([]byte("IWEF"), line[0]) < 0 || !isNumber(line[1:5]) || line[5] != ' ' || line[8] != ':' {
+	if len(line) < least || bytes.IndexByte([]byte("IWEF"), line[0]) < 0 {
+		return line
+	}
+	if hasTimestamp := isNumber(line[1:5]) && line[5] == ' ' && line[8] == ':'; !hasTimestamp {
 		return line
 	}
 	if i := bytes.Index(line[:min(len(line), 128)], []byte("] ")); i > 0 {
@@ -91,7 +95,7 @@ func unquote(line []byte) (text []byte, indent int) {
 			text = bytes.TrimPrefix(text[1:], []byte(" "))
 		case c == '|':
 			text = bytes.TrimRight(bytes.TrimPrefix(text[1:], []byte(" ")), "| \t")
-		case (c == '-' || c == '*' || c == '#') && len(text) > 1 && text[1] == ' ':
+		case bytes.IndexByte([]byte("-*#"), c) >= 0 && len(text) > 1 && text[1] == ' ':
 			text = text[2:]
 		case c == '"' || c == '\'' || c == '`':
 			text = bytes.TrimRight(bytes.TrimRight(text[1:], ","), string(c))
@@ -117,7 +121,7 @@ func splitPrefixed(line []byte) (head, []byte) {
 			continue
 		case c == ' ' && !numbered && line[0] != '[':
 			return head{}, line
-		case i > 0 && (c == ':' || c == '-' || c == '\t' || c == ' ' || c == ']'):
+		case i > 0 && bytes.IndexByte([]byte(":-\t ]"), c) >= 0:
 			rest := bytes.TrimLeft(line[i+1:], " ")
 			if h, text := splitHead(rest); h.known && h.timed() {
 				return h, text

@@ -7,7 +7,7 @@ import (
 )
 
 // An anchor is a moment of which the log has the node's local time and something
-// tells the true one. The difference is the zone's.
+// gives the true one. The difference is the zone's.
 type anchor struct {
 	local  time.Time
 	offset time.Duration
@@ -20,7 +20,7 @@ const maxAnchors = 16
 type placer struct {
 	clock   Clock
 	anchors []anchor
-	latest  time.Time // that an anchor told
+	latest  time.Time // of the last anchor
 }
 
 // earliest and latest are the offsets of the world's zones.
@@ -36,7 +36,8 @@ func zoneBetween(local, utc time.Time, slack time.Duration) (time.Duration, bool
 	difference := local.Sub(utc)
 	offset := difference.Round(quarter)
 	// Few zones are a quarter of an hour off, so that one is no more likely than a mistake.
-	if offset%(2*quarter) != 0 || (difference-offset).Abs() > slack || offset < westmost || offset > eastmost {
+	isZone := offset%(2*quarter) == 0 && offset >= westmost && offset <= eastmost
+	if !isZone || (difference-offset).Abs() > slack {
 		return 0, false
 	}
 	return offset, true
@@ -52,15 +53,16 @@ func (p *placer) anchor(local, utc time.Time, slack time.Duration) {
 		return
 	}
 	p.latest = utc
-	if n := len(p.anchors); n == 0 || n < maxAnchors && p.anchors[n-1].offset != offset {
+	if n := len(p.anchors); n == 0 || (n < maxAnchors && p.anchors[n-1].offset != offset) {
 		p.anchors = append(p.anchors, anchor{local, offset})
 	}
 }
 
-// learn looks whether a message of the kernel's tells the true time: those of audit
+// learn checks whether a kernel message gives the true time: those of audit
 // do, and what sets the clock at boot.
 func (p *parser) learn(h *head, text []byte) {
-	if h.wall == nil && h.delta == nil && !p.clock.Wall.IsZero() || h.layout == layoutUnix {
+	datedByUptime := h.wall == nil && h.delta == nil && !p.clock.Wall.IsZero()
+	if datedByUptime || h.layout == layoutUnix {
 		return // the stamps say it all
 	}
 	utc, ok := timeIn(text)
@@ -127,7 +129,7 @@ func (p *placer) place(s *Stamp) {
 	if s.HasLocal && !s.HasWall {
 		p.placeLocal(s)
 	}
-	if !s.HasWall && s.HasUptime && !s.HasLocal && !p.clock.Wall.IsZero() {
+	if s.onlyUptime() && !p.clock.Wall.IsZero() {
 		s.Wall, s.HasWall = p.ofUptime(s.Uptime), true
 	}
 }
@@ -196,8 +198,8 @@ func (p *placer) anchorKills(reports []*report) {
 // anchorAnyKill does so for kills of which the log names no container, if there is one
 // zone alone in which any of them was when a container was killed.
 func (p *placer) anchorAnyKill(reports []*report) {
-	const most = 100 // the more there are, the sooner two lie together by chance
-	if len(reports) > most || len(p.clock.OOMKilled) > most {
+	const maxCandidates = 100 // the more there are, the sooner two lie together by chance
+	if len(reports) > maxCandidates || len(p.clock.OOMKilled) > maxCandidates {
 		return
 	}
 	var found placer
@@ -217,7 +219,8 @@ func (p *placer) anchorAnyKill(reports []*report) {
 // where a zone makes them lie close together: a log that is whole goes on until it
 // is read.
 func (p *placer) anchorEnd(last Stamp) {
-	if !last.HasLocal || len(p.anchors) > 0 || p.clock.Zone != nil || p.clock.Captured.IsZero() {
+	zoneKnown := len(p.anchors) > 0 || p.clock.Zone != nil
+	if !last.HasLocal || zoneKnown || p.clock.Captured.IsZero() {
 		return
 	}
 	const longest = 10 * time.Minute

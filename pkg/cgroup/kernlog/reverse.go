@@ -9,7 +9,7 @@ import (
 // orderShows is how much of a log is looked at for its order: some reports.
 const orderShows = 16 << 10
 
-// newestFirst says whether a log begins with its newest line, as journalctl -r and stores of logs print it. Its times tell, and within
+// newestFirst says whether a log begins with its newest line, as journalctl -r and stores of logs print it. Its times decide, and within
 // one second the order of a report's lines. One step back may be a reboot or a new year, so that it takes two.
 func newestFirst(start []byte) bool {
 	var before Stamp
@@ -83,7 +83,8 @@ func (p *parser) backwards(in *lines) {
 	}
 	end := len(held)
 	for i := range slices.Backward(held) {
-		if i > 0 && (goesOn[i] || sameTime[i] && forth > 0) {
+		keepsOrder := goesOn[i] || (sameTime[i] && forth > 0)
+		if i > 0 && keepsOrder {
 			continue
 		}
 		for _, l := range held[i:end] {

@@ -109,7 +109,7 @@ func clean(line []byte) []byte {
 	if bytes.IndexByte(line, 0x1b) >= 0 {
 		return bytes.TrimRight(uncolour(line, "\x1b["), " ")
 	}
-	if len(line) > 2 && (line[0] == '^' || line[0] == '[' && isDigit(line[1])) {
+	if len(line) > 2 && mayBeginColour(line) {
 		// A viewer has printed the escape character, or a paste has lost it.
 		for _, start := range []string{"^[[", "["} {
 			if n := colour(line, start); n > 0 {
@@ -156,7 +156,7 @@ func uncolour(line []byte, start string) []byte {
 }
 
 // utf16Order is the byte order of a text in UTF-16, as a shell of Windows writes
-// one. Without a mark the first characters tell: a log begins with ASCII.
+// one. Without a mark the first characters decide: a log begins with ASCII.
 func utf16Order(in *bufio.Reader) (order unicode.Endianness, is bool) {
 	start, _ := in.Peek(8)
 	switch {
@@ -181,3 +181,5 @@ func utf16Order(in *bufio.Reader) (order unicode.Endianness, is bool) {
 	}
 	return order, false
 }
+
+func mayBeginColour(line []byte) bool { return line[0] == '^' || (line[0] == '[' && isDigit(line[1])) }

@@ -14,7 +14,7 @@ type UserKill struct {
 	// Cgroup is the path that was killed as a whole, or from a line of systemd's own
 	// its last element only; "" where a single process was.
 	Cgroup string
-	// PID and Task are the process that earlyoom killed, which does not tell its
+	// PID and Task are the process that earlyoom killed, which does not log its
 	// cgroup; 0 and "" else.
 	PID  int64
 	Task string
@@ -110,8 +110,8 @@ func parseOOMD(text string) (UserKill, bool) {
 // (unit.c).
 func parseUnitKill(text string) (UserKill, bool) {
 	unit, rest, ok := strings.Cut(text, ": systemd-oomd killed ")
-	return UserKill{Killer: SystemdOOMD, Cgroup: unit},
-		ok && unit != "" && !strings.Contains(unit, " ") && strings.Contains(rest, "process(es) in this unit")
+	isUnitName := unit != "" && !strings.Contains(unit, " ")
+	return UserKill{Killer: SystemdOOMD, Cgroup: unit}, ok && isUnitName && strings.Contains(rest, "process(es) in this unit")
 }
 
 // parseTalos reads `[talos] Sending SIGKILL to cgroup {…, "controller":
@@ -152,7 +152,7 @@ func parseEarlyOOM(text []byte) (UserKill, bool) {
 		return k, false
 	}
 	signal, rest, ok := bytes.Cut(rest, []byte(" to process "))
-	if !ok || string(signal) != "TERM" && string(signal) != "KILL" {
+	if !ok || (string(signal) != "TERM" && string(signal) != "KILL") {
 		return k, false
 	}
 	digits, rest, _ := bytes.Cut(rest, []byte(" "))

@@ -47,11 +47,14 @@ func wrapOf(start []byte) wrapping {
 		before = line
 	}
 	inRange := func(width int) bool { return width >= narrowest && width <= widest }
+	tooFewHeads := headed == 0 || headed < goOn/4
+	tooFewContinuations := goOn == 0 || (goOn < 3 && headed < 3*goOn)
+	wrappedAtWords := goOn >= 2 && headed >= 3 && ofWords < room
 	switch {
-	case goOn == 0 || headed == 0 || headed < goOn/4 || goOn < 3 && headed < 3*goOn:
+	case tooFewHeads || tooFewContinuations:
 	case shortest == longest && inRange(longest):
 		return wrapping{width: longest}
-	case goOn >= 2 && headed >= 3 && ofWords < room && inRange(room-1):
+	case wrappedAtWords && inRange(room-1):
 		return wrapping{width: room - 1, words: true}
 	case full >= 3 && inRange(longest):
 		return wrapping{width: longest} // and some are of other programs
@@ -77,7 +80,7 @@ func withWord(line, next []byte) int {
 func hasHead(line []byte) bool {
 	text, _ := unquote(line)
 	h, _ := splitHead(text)
-	if !h.known && len(text) > 0 && len(text) < narrowest && text[len(text)-1] == ']' {
+	if !h.known && len(text) < narrowest && bytes.HasSuffix(text, []byte("]")) {
 		h, _ = splitHead(append(bytes.Clone(text), " x"...)) // its message was one long word
 	}
 	return h.known
@@ -104,7 +107,11 @@ func (l *lines) unwrap(line []byte) []byte {
 			next = next[:end+1]
 		}
 		more := bytes.TrimRight(next, "\r\n")
-		if len(more) > longest || !isRest(more) && (l.wrap.words || len(more) == 0) || hasHead(more) || !l.wrap.goesOn(piece, more) {
+		notContinuation := !isRest(more) && (l.wrap.words || len(more) == 0)
+		if len(more) > longest || notContinuation {
+			break
+		}
+		if hasHead(more) || !l.wrap.goesOn(piece, more) {
 			break
 		}
 		if l.wrap.words {

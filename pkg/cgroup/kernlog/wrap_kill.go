@@ -5,12 +5,12 @@ import (
 	"slices"
 )
 
-// Of a few lines no width can be told that they were wrapped at. Those that name a victim
+// A few lines do not show the width at which they were wrapped. Those that name a victim
 // are joined all the same, for it is known how they go on.
 
 // unwrapKill joins a line about a kill with those that complete it.
 func (l *lines) unwrapKill(line []byte) []byte {
-	const most = 16 // lines that a record is wrapped into
+	const maxLines = 16 // lines that a record is wrapped into
 	if !aboutVictim(line) {
 		return line
 	}
@@ -20,14 +20,14 @@ func (l *lines) unwrapKill(line []byte) []byte {
 	indent := joined[:len(joined)-len(bytes.TrimLeft(joined, " \t>"))]
 	whole, taken, used := []byte(nil), 0, 0
 	next, _ := l.in.Peek(maxMessage)
-	for n, at := 1, 0; n <= most && at < len(next); n++ {
+	for n, at := 1, 0; n <= maxLines && at < len(next); n++ {
 		end := bytes.IndexByte(next[at:], '\n') + 1
 		if end == 0 {
 			end = len(next) - at
 		}
 		more := bytes.TrimPrefix(bytes.TrimRight(next[at:at+end], "\r\n "), indent)
 		at += end
-		if k, _ := kindOf(more); len(more) == 0 || k != kindOther || aboutVictim(more) || hasHead(more) {
+		if len(more) == 0 || beginsRecord(more) {
 			break
 		}
 		if beginsWord(joined, more) {
@@ -57,13 +57,19 @@ func aboutVictim(line []byte) bool {
 	return false
 }
 
+func beginsRecord(line []byte) bool {
+	k, _ := kindOf(line)
+	return k != kindOther || aboutVictim(line) || hasHead(line)
+}
+
 // victimFields are what the kernel says of a victim, in its order.
 var victimFields = [...]string{"total-vm:", "anon-rss:", "file-rss:", "shmem-rss:", "UID:", "pgtables:", "oom_score_adj:"}
 
 // beginsWord says whether a line was wrapped at a blank.
 func beginsWord(line, next []byte) bool {
 	line = bytes.TrimRight(line, " ")
-	if bytes.HasSuffix(line, []byte(" process")) || bytes.HasSuffix(line, []byte(" memory:")) || next[0] == '(' && !bytes.HasSuffix(line, []byte(",")) {
+	beginsTaskName := next[0] == '(' && !bytes.HasSuffix(line, []byte(","))
+	if bytes.HasSuffix(line, []byte(" process")) || bytes.HasSuffix(line, []byte(" memory:")) || beginsTaskName {
 		return true
 	}
 	begins := func(word string) bool { return bytes.HasPrefix(next, []byte(word)) }

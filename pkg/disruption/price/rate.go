@@ -21,7 +21,8 @@ func (r Rates) Of(size disruption.InstanceSize, o disruption.Offering) (price fl
 	cpu, hasCPU := disruption.InstanceTypes(r).Price(PerCPU, o)
 	gib, hasGiB := disruption.InstanceTypes(r).Price(PerGiB, o)
 	price = cpu*size.Cores + gib*size.MemoryBytes/(1<<30)
-	return price, hasCPU && hasGiB && size.Cores > 0 && size.MemoryBytes > 0 && isPrice(price)
+	hasRates, hasSize := hasCPU && hasGiB, size.Cores > 0 && size.MemoryBytes > 0
+	return price, hasRates && hasSize && isPrice(price)
 }
 
 // ReadRates reads per-cpu=PRICE,per-gib=PRICE, which holds for every zone and capacity type. isRates is false for any other text.

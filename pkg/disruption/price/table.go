@@ -27,7 +27,7 @@ const (
 type table struct {
 	rows []row
 	at   []int // where each of columns is
-	// named says that a header told so: there may be others then.
+	// named is true if a header names the columns. Only then are other columns allowed.
 	named bool
 	// sizeAt is where each of sizeColumns is; nil unless the header has both.
 	sizeAt []int
@@ -63,7 +63,7 @@ func readTable(text string) (table, error) {
 				return t, nil
 			}
 		}
-		if best.rows == nil || len(best.rows[0].cells) < len(columns) && len(rows[0].cells) >= len(columns) {
+		if best.rows == nil || (len(best.rows[0].cells) < len(columns) && len(rows[0].cells) >= len(columns)) {
 			best = t
 		}
 	}
@@ -111,12 +111,12 @@ func header(cells, columns []string) []int {
 	return at
 }
 
-// plain is a word without case and without what parts its words.
+// plain lowercases a word and removes its separators.
 func plain(word string) string {
 	return strings.NewReplacer(" ", "", "_", "", "-", "").Replace(strings.ToLower(word))
 }
 
-// capacityTypes are those of Karpenter by their plain words; another word is a slip, as are columns in another order.
+// capacityTypes are those of Karpenter by their plain words; any other word is a mistake, or means that the columns are in another order.
 var capacityTypes = map[string]string{"ondemand": "on-demand", "spot": "spot", "reserved": "reserved"}
 
 func addRow(types disruption.InstanceTypes, t table, r row) error {
@@ -126,7 +126,7 @@ func addRow(types disruption.InstanceTypes, t table, r row) error {
 		}
 		return ""
 	}
-	if least := slices.Max(t.at) + 1; len(r.cells) < least || len(r.cells) > least && !t.named {
+	if least := slices.Max(t.at) + 1; len(r.cells) < least || (len(r.cells) > least && !t.named) {
 		return fmt.Errorf("%.80q has %d columns, want %d: %s", strings.Join(r.cells, ","), len(r.cells), least, strings.Join(columns, ","))
 	}
 	for i, name := range columns {
@@ -150,7 +150,7 @@ func addRow(types disruption.InstanceTypes, t table, r row) error {
 	return nil
 }
 
-// thousands may part the thousands of a number, or its decimals.
+// thousands matches a number whose comma may separate thousands or decimals.
 var thousands = regexp.MustCompile(`^[1-9][0-9]{0,2},[0-9]{3}$`)
 
 func dollars(text string) (float64, error) {

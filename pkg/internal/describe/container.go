@@ -8,11 +8,11 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 )
 
-// mostContainers bounds those of one pod, among which each event's is looked for.
-const mostContainers = 500
+// maxContainers bounds the containers of a pod, because each event searches them.
+const maxContainers = 500
 
 func (o *object) containers(s section) (specs []corev1.Container, statuses []corev1.ContainerStatus) {
-	if len(s) > mostContainers {
+	if len(s) > maxContainers {
 		o.fail("the list of containers", s[0].key+", …")
 		return nil, nil
 	}

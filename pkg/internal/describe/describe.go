@@ -115,12 +115,12 @@ var execProbe = regexp.MustCompile(`^    (?:Liveness|Readiness|Startup): +exec \
 
 // valueLines counts the lines of a termination message or of a probe's script, which are printed as they are, without indentation.
 func valueLines(lines []string) int {
-	const most = 200
+	const maxLines = 200
 	message := strings.HasPrefix(lines[0], "      Message:")
 	if !message && !execProbe.MatchString(lines[0]) {
 		return 1
 	}
-	for n, line := range lines[:min(len(lines), most)] {
+	for n, line := range lines[:min(len(lines), maxLines)] {
 		switch {
 		case message && strings.HasPrefix(line, "      Exit Code:"):
 			return n

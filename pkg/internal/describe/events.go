@@ -25,11 +25,11 @@ var (
 )
 
 func (o *object) readEvents() {
-	const mostMessage = 4 << 10
+	const maxMessageBytes = 4 << 10
 	for _, line := range o.top.get("Events").lines {
 		m := eventRow.FindStringSubmatch(line)
 		if m == nil {
-			if last := len(o.events) - 1; last >= 0 && len(o.events[last].Message) < mostMessage {
+			if last := len(o.events) - 1; last >= 0 && len(o.events[last].Message) < maxMessageBytes {
 				o.events[last].Message += "\n" + line
 			}
 			continue
@@ -86,7 +86,7 @@ func containerOf(pod *corev1.Pod, e *corev1.Event) (path, message string) {
 	only := len(pod.Spec.InitContainers)+len(pod.Spec.Containers) == 1
 	for i, containers := range [][]corev1.Container{pod.Spec.Containers, pod.Spec.InitContainers} {
 		for _, c := range containers {
-			if only || named != nil && named[1] == c.Name {
+			if only || (named != nil && named[1] == c.Name) {
 				return "spec." + []string{"containers", "initContainers"}[i] + "{" + c.Name + "}", e.Message
 			}
 		}

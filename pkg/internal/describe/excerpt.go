@@ -33,7 +33,8 @@ func AsPod(excerpt, pod, node string) (string, error) {
 	}
 	lines[at] = strings.Repeat(" ", depth) + strings.TrimSpace(lines[at])
 	inside := func(line string) bool {
-		return strings.TrimSpace(line) != "" && indentOf(line) >= depth && !strings.HasPrefix(line, "```") && !containerName.MatchString(line)
+		endsBlock := strings.TrimSpace(line) == "" || strings.HasPrefix(line, "```") || containerName.MatchString(line)
+		return !endsBlock && indentOf(line) >= depth
 	}
 	first, last := at, at
 	for first > 0 && inside(lines[first-1]) {

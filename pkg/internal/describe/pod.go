@@ -104,7 +104,8 @@ func (o *object) finishPod(now time.Time) {
 func markSidecars(pod *corev1.Pod) {
 	unfinished := map[string]bool{}
 	for _, s := range pod.Status.InitContainerStatuses {
-		unfinished[s.Name] = s.State.Running != nil || s.State.Waiting != nil && s.State.Waiting.Reason == "CrashLoopBackOff"
+		crashLooping := s.State.Waiting != nil && s.State.Waiting.Reason == "CrashLoopBackOff"
+		unfinished[s.Name] = s.State.Running != nil || crashLooping
 	}
 	for i := range pod.Spec.InitContainers {
 		if c := &pod.Spec.InitContainers[i]; unfinished[c.Name] {

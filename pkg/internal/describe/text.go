@@ -27,7 +27,9 @@ func blocks(lines []string) section {
 	var s section
 	for _, line := range lines {
 		// Events come last, and their messages may have several lines.
-		if last := len(s) - 1; last >= 0 && (indentOf(line) > indentOf(lines[0]) || s[last].key == "Events" && indentOf(lines[0]) == 0) {
+		last := len(s) - 1
+		inEvents := last >= 0 && s[last].key == "Events" && indentOf(lines[0]) == 0
+		if inEvents || indentOf(line) > indentOf(lines[0]) {
 			s[last].lines = append(s[last].lines, line)
 			continue
 		}

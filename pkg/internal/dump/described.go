@@ -23,7 +23,7 @@ func readDescribed(in io.Reader, name string, at time.Time) (*snapshot.Snapshot,
 	return r.build()
 }
 
-// isExcerpt tells a container's block from a manifest that quotes one.
+// isExcerpt distinguishes a container's block from a manifest that quotes one.
 func isExcerpt(start []byte) bool {
 	return describe.IsExcerpt(start) && !bytes.Contains(start, []byte("apiVersion"))
 }

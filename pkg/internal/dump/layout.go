@@ -17,7 +17,7 @@ type layout struct {
 	rules []rule
 	// finish is called after the last file.
 	finish func(*reading)
-	// nested says that a dump holds several trees of this layout, so that only the top folder tells dumps apart.
+	// nested says that a dump holds several trees of this layout, so that only the top folder distinguishes dumps.
 	nested bool
 }
 
@@ -28,7 +28,7 @@ type rule struct {
 	// wants narrows the pattern, if it is set.
 	wants func(parts []string) bool
 	read  func(*reading, file) error
-	// common says that other inputs have such paths too: the file does not tell the layout.
+	// common says that other inputs have such paths too: the file does not identify the layout.
 	common bool
 }
 
@@ -41,7 +41,7 @@ type file struct {
 	parts []string
 }
 
-// collectors are the layouts that their paths tell apart.
+// collectors are the layouts that can be recognized by their paths.
 var collectors = []*layout{&troubleshoot, &mustGather, &insights, &sosreport}
 
 // beginsLayout reports whether a layout has a top folder of this name.
@@ -166,7 +166,8 @@ func (r *reading) settle(l *layout, root string) error {
 	} else if l.nested {
 		root = r.root
 	}
-	if r.layout != nil && (r.layout != l || root != r.root && !(l.nested && r.root == "")) {
+	sameRoot := root == r.root || (l.nested && r.root == "")
+	if r.layout != nil && (r.layout != l || !sameRoot) {
 		return fmt.Errorf("it holds more than one dump: %s in %q and %s in %q; name one of them", r.layout.name, "./"+r.root, l.name, "./"+root)
 	}
 	r.layout, r.root = l, root

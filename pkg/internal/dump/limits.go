@@ -3,7 +3,7 @@ package dump
 import "fmt"
 
 const (
-	// sniffBytes are looked at to tell what a file is.
+	// sniffBytes are read to detect a file's format.
 	sniffBytes = 8 << 10
 
 	maxEntries       = 1_000_000

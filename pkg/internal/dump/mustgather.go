@@ -158,17 +158,17 @@ func nodeFile(name string) func(*reading, file) error {
 
 // readSysinfo takes a node's sys/ and proc/ whole or not at all: a part would be another machine.
 func readSysinfo(r *reading, f file) error {
-	const most = 64 << 20
+	const maxBytes = 64 << 20
 	files := map[string][]byte{}
 	if r.sysinfos++; r.sysinfos > maxSysinfos {
 		return skipError{errNodeBudget}
 	}
-	err := walkTar(tarGzip, f, most, func(e entry) error {
+	err := walkTar(tarGzip, f, maxBytes, func(e entry) error {
 		if e.err != nil || !isNodeFile(e.path) {
 			return nil
 		}
 		in, _ := e.open()
-		data, err := r.content(in, most)
+		data, err := r.content(in, maxBytes)
 		files[e.path] = data
 		return err
 	})

@@ -88,13 +88,13 @@ func (r *reading) someNamespaces() {
 }
 
 // content reads a file that is kept in memory.
-func (r *reading) content(f io.Reader, most int64) ([]byte, error) {
-	data, err := io.ReadAll(io.LimitReader(f, most+1))
+func (r *reading) content(f io.Reader, maxBytes int64) ([]byte, error) {
+	data, err := io.ReadAll(io.LimitReader(f, maxBytes+1))
 	switch {
 	case err != nil:
 		return nil, err
-	case int64(len(data)) > most:
-		return nil, skipError{fmt.Errorf("larger than %d MiB", most>>20)}
+	case int64(len(data)) > maxBytes:
+		return nil, skipError{fmt.Errorf("larger than %d MiB", maxBytes>>20)}
 	}
 	return data, r.spend(len(data))
 }

@@ -58,7 +58,7 @@ func readSaved(r *reading, f file) error {
 	r.perNamespace = r.perNamespace || added.IsClusterInfoDump()
 	if kind != "" && slices.Contains(added.Lists, kind) {
 		r.listed[kind] = true
-		r.perNamespace = r.perNamespace || kind == "Pod" && f.root != ""
+		r.perNamespace = r.perNamespace || (kind == "Pod" && f.root != "")
 		r.everywhere[kind] = r.everywhere[kind] || strings.HasSuffix("/"+f.root, "/"+everyNamespace)
 	}
 	return err

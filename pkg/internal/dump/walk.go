@@ -66,7 +66,7 @@ func walkArchive(f format, r *io.SectionReader, visit visitor) error {
 }
 
 // walkTar reads an archive to its end: files that were cut off would pass for files that were not collected.
-func walkTar(f format, r io.Reader, most int64, visit visitor) error {
+func walkTar(f format, r io.Reader, maxBytes int64, visit visitor) error {
 	r = bufio.NewReaderSize(r, 64<<10)
 	var err error
 	switch f {
@@ -78,17 +78,18 @@ func walkTar(f format, r io.Reader, most int64, visit visitor) error {
 	if err != nil {
 		return damaged(err)
 	}
-	stream := &metered{r: r, left: most}
+	stream := &metered{r: r, left: maxBytes}
 	archive := tar.NewReader(stream)
 	for n := 0; ; n++ {
 		header, err := archive.Next()
+		badHeader := errors.Is(err, tar.ErrHeader) || (errors.Is(err, io.ErrUnexpectedEOF) && stream.ended)
 		switch {
 		case err == io.EOF && stream.ended:
 			return snapshot.ErrTruncated
 		case err == io.EOF:
 			_, err = io.Copy(io.Discard, stream) // the checksum comes last
 			return damaged(err)
-		case n == 0 && (errors.Is(err, tar.ErrHeader) || errors.Is(err, io.ErrUnexpectedEOF) && stream.ended):
+		case n == 0 && badHeader:
 			return fmt.Errorf("%w: not a tar archive; if it is one compressed file, decompress it first", ErrUnknown)
 		case err != nil && !errors.Is(err, tar.ErrInsecurePath):
 			return damaged(err)

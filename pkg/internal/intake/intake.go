@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -20,7 +21,7 @@ import (
 func JSON(data []byte) ([]byte, error) {
 	var invalid error
 	out := rewriteStrings(data, func(at field, value []byte) (string, bool) {
-		if invalid == nil && (looksLikeFlag(value) && at.holdsName() || looksLikeFlag(at.key) && at.isLabel()) {
+		if invalid == nil && at.hasFlagLikeName(value) {
 			invalid = fmt.Errorf(`%.40s %.80q is invalid: a name cannot begin with "-"`, strings.Trim(fmt.Sprintf("%+q", at.key), `"`), mask.Text(string(value)))
 		}
 		if at.holdsQuantity() {
@@ -31,7 +32,7 @@ func JSON(data []byte) ([]byte, error) {
 		if stored, changed := storedTime(at, value); changed {
 			return stored, true
 		}
-		if string(at.parent) == "annotations" && looksLikeFlag(value) && len(value) > 1 && !isDigit(value[1]) {
+		if string(at.parent) == "annotations" && isOption(value) {
 			return mask.Masked, true // the API server accepts it, and fixes name Helm releases and machines by annotations
 		}
 		return masked(at, value)
@@ -52,10 +53,20 @@ func masked(_ field, value []byte) (string, bool) {
 
 func looksLikeFlag(value []byte) bool { return len(value) > 0 && value[0] == '-' }
 
+// isOption is true for -x and --x, but not for a dash alone or a negative number.
+func isOption(value []byte) bool { return looksLikeFlag(value) && len(value) > 1 && !isDigit(value[1]) }
+
 func isDigit(c byte) bool { return '0' <= c && c <= '9' }
 
 // field is the place of a string: its key, and the key of the object that holds it. Arrays are transparent.
 type field struct{ parent, key []byte }
+
+func (f field) hasFlagLikeName(value []byte) bool {
+	if looksLikeFlag(value) && f.holdsName() {
+		return true
+	}
+	return looksLikeFlag(f.key) && f.isLabel()
+}
 
 // holdsName reports whether the field identifies an object, a container, a node, a label or a taint. None of these can begin with a
 // dash. A reference to a Secret, a ConfigMap or a claim can, as when a template's prefix is empty, and its pod must stay explainable.
@@ -65,7 +76,7 @@ func (f field) holdsName() bool {
 	case "annotations", "volumeAttributes", "options":
 		return false
 	case "metadata", "ownerReferences", "involvedObject", "related", "claimRef", "scaleTargetRef", "nodeClassRef":
-		return key == "name" || key == "namespace" || key == "generateName" || key == "kind" || key == "apiVersion"
+		return slices.Contains([]string{"name", "namespace", "generateName", "kind", "apiVersion"}, key)
 	case "containers", "initContainers", "ephemeralContainers", "containerStatuses", "initContainerStatuses", "ephemeralContainerStatuses":
 		return key == "name"
 	case "taints", "startupTaints", "tolerations":
@@ -73,7 +84,7 @@ func (f field) holdsName() bool {
 	case "source":
 		return key == "host"
 	}
-	return f.isLabel() || key == "nodeName" || key == "nominatedNodeName" || key == "reportingInstance"
+	return f.isLabel() || slices.Contains([]string{"nodeName", "nominatedNodeName", "reportingInstance"}, key)
 }
 
 func (f field) isLabel() bool {
@@ -86,6 +97,10 @@ func (f field) holdsQuantity() bool {
 		return true
 	}
 	return string(f.key) == "sizeLimit"
+}
+
+func (f field) holdsTime() bool {
+	return bytes.HasSuffix(f.key, []byte("Time")) || bytes.HasSuffix(f.key, []byte("Timestamp")) || bytes.HasSuffix(f.key, []byte("edAt"))
 }
 
 // storedQuantity is the form in which the kubelet receives a quantity, if that behaves differently: the API server rounds up to
@@ -104,14 +119,14 @@ func storedQuantity(value []byte) (string, bool) {
 	exact := q.RoundUp(resource.Milli)
 	stored, err := resource.ParseQuantity(q.String())
 	_, isInteger := stored.AsInt64()
-	return q.String(), err == nil && (!exact || isInteger && !wasInteger)
+	becameInteger := isInteger && !wasInteger
+	return q.String(), err == nil && (!exact || becameInteger)
 }
 
 // storedTime is RFC 3339 for a timestamp that a YAML library has written again, with a space before the time.
 func storedTime(at field, value []byte) (string, bool) {
 	const dateLength = len(time.DateOnly)
-	if len(value) <= len(time.DateTime) || value[dateLength] != ' ' ||
-		!bytes.HasSuffix(at.key, []byte("Time")) && !bytes.HasSuffix(at.key, []byte("Timestamp")) && !bytes.HasSuffix(at.key, []byte("edAt")) {
+	if len(value) <= len(time.DateTime) || value[dateLength] != ' ' || !at.holdsTime() {
 		return "", false
 	}
 	stored := string(value[:dateLength]) + "T" + strings.ReplaceAll(string(value[dateLength:]), " ", "")
@@ -177,7 +192,7 @@ func stringAt(data []byte, start int) (value []byte, end int) {
 
 func isKey(data []byte, after int) bool {
 	for _, c := range data[after:] {
-		if c != ' ' && c != '\t' && c != '\r' && c != '\n' {
+		if strings.IndexByte(" \t\r\n", c) < 0 {
 			return c == ':'
 		}
 	}

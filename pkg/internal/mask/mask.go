@@ -46,7 +46,7 @@ var patterns = []struct {
 	{[]string{"mysql", "mariadb"}, lazyregexp.New(`(\b(?:mysql|mariadb)[\w-]* (?:[^\n]*? )?-p['"]?)[^\s'"]+`), "${1}" + Masked},
 	{[]string{"requirepass ", "masterauth "}, lazyregexp.New(`(\b(?:requirepass|masterauth) \\?['"]?)[^\s'"\\]+`), "${1}" + Masked},
 	{[]string{"assword>"}, lazyregexp.New(`(<\w*[Pp]assword>)[^<\n]+(</)`), "${1}" + Masked + "${2}"},
-	// Credentials that are known by their form. A capital letter tells them from the names of objects.
+	// Credentials that are known by their form. A capital letter distinguishes them from the names of objects.
 	{tokenPrefixes, lazyregexp.New(`\b(?:` + strings.Join(tokenPrefixes, "|") + `)[\w-]*[A-Z][\w-]{8,}`), Masked},
 	{[]string{slackHook}, lazyregexp.New(`(hooks\.slack\.com/services/)[\w/]+`), "${1}" + Masked},
 	{[]string{"eyJ"}, lazyregexp.New(`\beyJ[\w-]{8,}\.[\w-]{8,}\.[\w-]*`), Masked},

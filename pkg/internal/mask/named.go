@@ -55,22 +55,24 @@ func valueOf(text string, start, end int) (from, to int) {
 	from = len(text) - len(value) + len(opening)
 	to = from + valueLength(text[from:], opening)
 
-	var is bool
+	var isCredential bool
 	switch {
 	case separator == "":
 	case separator == " ":
-		is = closing == "" && strings.HasPrefix(name, "--") && !strings.HasPrefix(value, "--")
+		isCredential = closing == "" && strings.HasPrefix(name, "--") && !strings.HasPrefix(value, "--")
 	case closing != "": // otherwise a quoted object name before an error: volume "api-token": timed out
-		is = opening != ""
+		isCredential = opening != ""
 	case separator != ":":
-		is = true
+		isCredential = true
 	case strings.HasSuffix(before, "/"): // a path, an image or NAMESPACE/NAME
 	case !spaced && opening == "": // a map or a struct as Go prints it, but not an image and its tag
-		is = !strings.HasSuffix(before, `"`) && (strings.Contains(before, "{") || strings.Contains(before, "map[") || endsIn(name, "password"))
+		inGoValue := strings.Contains(before, "{") || strings.Contains(before, "map[")
+		isCredential = !strings.HasSuffix(before, `"`) && (inGoValue || endsIn(name, "password"))
 	default:
-		is = opening != "" || !isProse(name) || beginsEntry(before) || looksGenerated(text[from:to])
+		maybeSentence := opening == "" && isProse(name) && !beginsEntry(before)
+		isCredential = !maybeSentence || looksGenerated(text[from:to])
 	}
-	if !is {
+	if !isCredential {
 		return 0, 0
 	}
 	return from, to
@@ -92,7 +94,7 @@ func valueLength(text, quote string) int {
 		case c == '\n', c == '\r':
 			return i
 		case quote == "":
-			if strings.IndexByte(" \t\"'\\", c) >= 0 || strings.IndexByte(",;&", c) >= 0 && endsValue(text[i+1:]) {
+			if strings.IndexByte(" \t\"'\\", c) >= 0 || (strings.IndexByte(",;&", c) >= 0 && endsValue(text[i+1:])) {
 				return i
 			}
 		case strings.HasPrefix(text[i:], quote):
@@ -135,7 +137,8 @@ func isSecretName(name string) bool {
 	case endsIn(name, "key"):
 		return strings.HasSuffix(name, "_KEY") || endsInAny(strings.TrimRight(name[:len(name)-len("key")], "_.-"), keyKinds)
 	}
-	return strings.HasSuffix(name, "PASS") && !strings.HasSuffix(name, "BYPASS") || strings.HasSuffix(name, "_AUTH") || isQualifiedPassword(name)
+	endsInPass := strings.HasSuffix(name, "PASS") && !strings.HasSuffix(name, "BYPASS")
+	return endsInPass || strings.HasSuffix(name, "_AUTH") || isQualifiedPassword(name)
 }
 
 // isQualifiedPassword is true for DB_PASSWORD_PROD and PASSWORD_2, but not for a variable that says where a password is.
@@ -149,7 +152,8 @@ func isProse(name string) bool {
 		return false
 	}
 	lowerCamel := isLower(name[0]) && name != strings.ToLower(name)
-	return !lowerCamel && !strings.Contains(name, "_") && (name != strings.ToUpper(name) || name == "PASS")
+	variable := strings.Contains(name, "_") || (name == strings.ToUpper(name) && name != "PASS")
+	return !lowerCamel && !variable
 }
 
 // beginsEntry reports whether what follows a text is the key of a mapping.
@@ -158,10 +162,12 @@ func beginsEntry(before string) bool {
 	return before == "" || strings.IndexByte("\n{,", before[len(before)-1]) >= 0
 }
 
-// looksGenerated tells a credential from the next word of a sentence, a status code or a path.
+// looksGenerated distinguishes a credential from the next word of a sentence, a status code or a path.
 func looksGenerated(value string) bool {
 	letter := func(r rune) bool { return r < 0x80 && (isLower(byte(r)) || isUpper(byte(r))) }
-	return len(value) >= 6 && strings.ContainsAny(value, "0123456789") && strings.ContainsFunc(value, letter) && value[0] != '/' && !strings.HasSuffix(value, ":")
+	alphanumeric := strings.ContainsAny(value, "0123456789") && strings.ContainsFunc(value, letter)
+	pathOrKey := strings.HasPrefix(value, "/") || strings.HasSuffix(value, ":")
+	return len(value) >= 6 && alphanumeric && !pathOrKey
 }
 
 func endsIn(name, ending string) bool {
@@ -176,12 +182,19 @@ func endsInAny(name string, endings []string) bool {
 // endsInWord is true for pass, db_pass and dbPass, but not for bypass.
 func endsInWord(name, word string) bool {
 	n := len(name) - len(word)
-	return endsIn(name, word) && (n == 0 || strings.IndexByte("_.-", name[n-1]) >= 0 || isLower(name[n-1]) && isUpper(name[n]))
+	if !endsIn(name, word) {
+		return false
+	}
+	camelCase := n > 0 && isLower(name[n-1]) && isUpper(name[n])
+	return n == 0 || camelCase || isNamePunctuation(name[n-1])
 }
 
-func isNameByte(c byte) bool {
-	return isLower(c) || isUpper(c) || '0' <= c && c <= '9' || c == '_' || c == '.' || c == '-'
-}
+func isNameByte(c byte) bool { return isAlphanumeric(c) || isNamePunctuation(c) }
 
+func isNamePunctuation(c byte) bool { return c == '_' || c == '.' || c == '-' }
+
+func isAlphanumeric(c byte) bool { return isLower(c) || isUpper(c) || isDigit(c) }
+
+func isDigit(c byte) bool { return '0' <= c && c <= '9' }
 func isLower(c byte) bool { return 'a' <= c && c <= 'z' }
 func isUpper(c byte) bool { return 'A' <= c && c <= 'Z' }

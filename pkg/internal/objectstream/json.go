@@ -32,7 +32,8 @@ func (s *stream) json(t *text, wasYAML bool) {
 	}
 	item := identify(head, line, err)
 	if l != nil {
-		if err == nil && wasYAML && head != nil && item.Kind == "" {
+		lacksKind := head != nil && item.Kind == ""
+		if err == nil && wasYAML && lacksKind {
 			err = errKindAtEnd
 		}
 		l.end(item.Type, t.line, err)
@@ -70,14 +71,15 @@ func (s *stream) jsonObject(t *text) (head []byte, l *list, err error) {
 	t.take('{')
 	head = []byte("{")
 	for n := 0; !t.take('}'); n++ {
-		if n > 0 && !t.take(',') || t.next() != '"' {
+		if (n > 0 && !t.take(',')) || t.next() != '"' {
 			return head, l, unexpected(t)
 		}
 		key, err := t.value(nil)
 		if err != nil || !t.take(':') {
 			return head, l, unexpected(t)
 		}
-		if next := t.next(); string(key) == `"items"` && l == nil && (next == '[' || next == 'n') {
+		arrayOrNull := t.next() == '[' || t.next() == 'n'
+		if string(key) == `"items"` && l == nil && arrayOrNull {
 			if own := identify(head, 0, nil); own.Kind == "" || strings.HasSuffix(own.Kind, "List") {
 				l = &list{s: s, of: s.itemType(own.Type)}
 				if err := s.jsonItems(t, l); err != nil {
@@ -131,7 +133,7 @@ func (s *stream) jsonItems(t *text, l *list) error {
 // value appends the next value to dst, without white space. It goes by quotes and brackets alone, so that a value with other errors
 // is found whole.
 func (t *text) value(dst []byte) ([]byte, error) {
-	if c := t.next(); c == ',' || c == '}' || c == ']' || c == ':' {
+	if c := t.next(); endsValue(c) || c == ':' {
 		return dst, errSyntax
 	}
 	var v valueScanner
@@ -181,7 +183,7 @@ func (v *valueScanner) scan(dst, w []byte) (_ []byte, n int, done bool) {
 		case c == '{' || c == '[':
 			v.depth++
 			continue
-		case v.depth == 0 && (c == '}' || c == ']' || c == ',' || isSpace(c)): // after a number or a word
+		case v.depth == 0 && (endsValue(c) || isSpace(c)): // after a number or a word
 			return append(dst, w[from:i]...), i, true
 		case c == '}' || c == ']':
 			v.depth--
@@ -204,6 +206,8 @@ func (v *valueScanner) scan(dst, w []byte) (_ []byte, n int, done bool) {
 	}
 	return append(dst, w[from:]...), len(w), false
 }
+
+func endsValue(c byte) bool { return c == ',' || c == '}' || c == ']' }
 
 func inWord(c byte) bool { return strings.IndexByte(`{}[],:" `, c) < 0 }
 

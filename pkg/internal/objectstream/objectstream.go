@@ -90,7 +90,7 @@ const (
 	dumpEnd   = "Cluster info dumped to "
 )
 
-// jsonStart tells JSON from YAML's flow style and from a kernel log's time stamp.
+// jsonStart distinguishes JSON from YAML's flow style and from a kernel log's time stamp.
 var jsonStart = regexp.MustCompile(`^(?:\{\s*["}]|\[\s*[{\]])`)
 
 // parts reads what follows each other at the top level.
@@ -121,7 +121,8 @@ func (s *stream) parts(t *text) {
 }
 
 func isSeparator(line []byte) bool {
-	return (bytes.HasPrefix(line, []byte("---")) || bytes.HasPrefix(line, []byte("..."))) && (len(line) == 3 || isSpace(line[3]))
+	marker := bytes.HasPrefix(line, []byte("---")) || bytes.HasPrefix(line, []byte("..."))
+	return marker && (len(line) == 3 || isSpace(line[3]))
 }
 
 // skipLogs skips a container's log, which may hold anything and may lack its last line break.

@@ -14,7 +14,13 @@ type text struct {
 	buf  []byte
 }
 
-func isSpace(c byte) bool { return c == ' ' || c == '\n' || c == '\r' || c == '\t' }
+func isSpace(c byte) bool {
+	switch c {
+	case ' ', '\n', '\r', '\t':
+		return true
+	}
+	return false
+}
 
 // peek returns up to n bytes, fewer only at the end.
 func (t *text) peek(n int) []byte {

@@ -54,7 +54,7 @@ func (s *stream) yaml(t *text, indent int) {
 	d.end()
 }
 
-// toJSON refuses a key that stands twice: two objects without --- between them would be read as one.
+// toJSON rejects a duplicate key: two objects without --- between them would be read as one.
 func toJSON(document []byte) ([]byte, error) {
 	if len(document) > MaxItemBytes {
 		return nil, ErrItemTooLarge
@@ -90,12 +90,13 @@ var itemsKey = regexp.MustCompile(`^items:[ \t]*(?:#.*)?\r?\n`)
 func (d *document) add(line []byte) {
 	content := bytes.TrimLeft(line, " ")
 	column := len(line) - len(content)
-	entry := len(content) > 0 && content[0] == '-' && (len(content) == 1 || isSpace(content[1]))
+	entry := bytes.HasPrefix(content, []byte("-")) && (len(content) == 1 || isSpace(content[1]))
 	if entry && d.line == d.first {
 		d.list, d.bare, d.inItems = &list{s: d.s, of: d.s.assumed}, true, true
 	}
+	atItemColumn := d.dash < 0 || column == d.dash
 	switch {
-	case d.inItems && entry && (d.dash < 0 || column == d.dash):
+	case d.inItems && entry && atItemColumn:
 		d.flush()
 		d.dash, d.itemLine, d.item = column, d.line, append(d.item, line...)
 	case d.inItems && (column > 0 || !topKey.Match(line)):
