@@ -68,10 +68,10 @@ func Rollout(action string, o Object) Steps {
 // Plugin is another command of this plugin.
 func Plugin(args ...string) Steps { return Inspect("", append([]string{"noderes"}, args...)...) }
 
-// ExplainPod asks for a pod's own report.
+// ExplainPod is this plugin's "explain pod".
 func ExplainPod(namespace, name string) Steps { return Plugin("explain", "pod", name, "-n", namespace) }
 
-// ExplainNode asks for a node's own report.
+// ExplainNode is this plugin's "explain node".
 func ExplainNode(name string) Steps { return Plugin("explain", "node", name) }
 
 // SSH runs shell scripts as root on a host, a step for each. Without the host in the command,

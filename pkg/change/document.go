@@ -99,12 +99,12 @@ func (e Edit) snippet(named bool) string {
 	if fields == nil {
 		return ""
 	}
-	if template := only(fields, "spec", "template"); template != nil {
+	if template := soleObjectAt(fields, "spec", "template"); template != nil {
 		fields, into = template, "the pod template"+of
-	} else if template := only(fields, "spec", "jobTemplate", "spec", "template"); template != nil {
+	} else if template := soleObjectAt(fields, "spec", "jobTemplate", "spec", "template"); template != nil {
 		fields, into = template, "the pod template"+of
 	}
-	if spec := only(fields, "spec"); len(spec) == 1 {
+	if spec := soleObjectAt(fields, "spec"); len(spec) == 1 {
 		for _, list := range []string{"containers", "initContainers"} {
 			if items, _ := spec[list].([]any); len(items) == 1 {
 				fields, _ = items[0].(map[string]any)
@@ -117,8 +117,8 @@ func (e Edit) snippet(named bool) string {
 	return "# merge into " + strings.Join(strings.Fields(into), " ") + "\n" + string(text)
 }
 
-// only is the object at a path, nil if there is anything beside that path.
-func only(fields map[string]any, path ...string) map[string]any {
+// soleObjectAt returns the object at a path, or nil if there are fields outside that path.
+func soleObjectAt(fields map[string]any, path ...string) map[string]any {
 	for _, name := range path {
 		if len(fields) != 1 {
 			return nil

@@ -86,9 +86,10 @@ func (exact inverter) object(path []string, patch, old map[string]any, keys stra
 		oldFields, wasObject := old[name].(map[string]any)
 		items, isList := value.([]any)
 		below, mergeKey := lookUp(keys, name, isList)
+		createsOpenMap := old[name] == nil && slices.Contains(openMaps, name)
 		var err error
 		switch {
-		case isObject && (wasObject || old[name] == nil && slices.Contains(openMaps, name)):
+		case isObject && (wasObject || createsOpenMap):
 			out[name], err = exact.object(at, fields, oldFields, below)
 		case mergeKey != "":
 			oldItems, _ := old[name].([]any)
@@ -115,14 +116,14 @@ func (exact inverter) list(path []string, patch, old []any, mergeKey string, key
 		fields, _ := item.(map[string]any)
 		return fields[mergeKey]
 	}
-	place := func(item any) int {
+	oldIndex := func(item any) int {
 		return slices.IndexFunc(old, func(was any) bool { return reflect.DeepEqual(keyOf(was), keyOf(item)) })
 	}
 	var kept []any
 	for _, item := range patch {
 		fields, _ := item.(map[string]any)
-		at := place(item)
-		if fields["$patch"] != nil || at < 0 && !exact(path, nil) {
+		at := oldIndex(item)
+		if fields["$patch"] != nil || (at < 0 && !exact(path, nil)) {
 			return nil, nil, errNotRead
 		}
 		if at < 0 {
@@ -135,8 +136,8 @@ func (exact inverter) list(path []string, patch, old []any, mergeKey string, key
 		}
 		kept = append(kept, fields)
 	}
-	if byPlace := func(a, b any) int { return place(a) - place(b) }; !slices.IsSortedFunc(kept, byPlace) {
-		slices.SortFunc(kept, byPlace)
+	if byOldIndex := func(a, b any) int { return oldIndex(a) - oldIndex(b) }; !slices.IsSortedFunc(kept, byOldIndex) {
+		slices.SortFunc(kept, byOldIndex)
 		for _, item := range old {
 			order = append(order, map[string]any{mergeKey: keyOf(item)})
 		}

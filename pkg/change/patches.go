@@ -26,19 +26,19 @@ func patchOf(t Type, o Object, patch any) Steps {
 	return on(Modifies, "patch", o, append(args, "-p", string(e.Patch))...).Making(Modifies, e)
 }
 
-// merging declares that the last command has the effect of a merge patch.
-func (s Steps) merging(o Object, patch any) Steps {
+// withMergeEdit declares that the last command has the effect of a merge patch.
+func (s Steps) withMergeEdit(o Object, patch any) Steps {
 	return s.Making(Modifies, Edit{Object: o, Type: TypeMerge, Patch: encode(patch)})
 }
 
 // Annotate sets an annotation.
 func Annotate(o Object, key, value string) Steps {
-	return on(Modifies, "annotate --overwrite", o, key+"="+value).merging(o, Field(value, "metadata", "annotations", key))
+	return on(Modifies, "annotate --overwrite", o, key+"="+value).withMergeEdit(o, Field(value, "metadata", "annotations", key))
 }
 
 // RemoveAnnotation removes an annotation.
 func RemoveAnnotation(o Object, key string) Steps {
-	return on(Modifies, "annotate", o, key+"-").merging(o, Field(nil, "metadata", "annotations", key))
+	return on(Modifies, "annotate", o, key+"-").withMergeEdit(o, Field(nil, "metadata", "annotations", key))
 }
 
 // AnnotatePods sets an annotation on several pods with one command. An empty value removes it.
@@ -61,10 +61,10 @@ func Label(o Object, labels map[string]string) Steps {
 	for _, key := range slices.Sorted(maps.Keys(labels)) {
 		pairs = append(pairs, key+"="+labels[key])
 	}
-	return on(Modifies, "label --overwrite", o, pairs...).merging(o, Field(labels, "metadata", "labels"))
+	return on(Modifies, "label --overwrite", o, pairs...).withMergeEdit(o, Field(labels, "metadata", "labels"))
 }
 
-// RemoveFinalizers lets a deleted object go without its controller's cleanup.
+// RemoveFinalizers completes an object's deletion without its controller's cleanup.
 func RemoveFinalizers(o Object) Steps {
 	steps := MergePatch(o, Field(nil, "metadata", "finalizers"))
 	return steps.Making(Deletes, steps.Edits()...).Irreversible("The object is deleted at once, so its finalizers cannot be restored.")
@@ -72,23 +72,23 @@ func RemoveFinalizers(o Object) Steps {
 
 // Cordon marks a node unschedulable.
 func Cordon(node string) Steps {
-	return Kubectl(Modifies, "", "cordon", node).merging(Node(node), Field(true, "spec", "unschedulable"))
+	return Kubectl(Modifies, "", "cordon", node).withMergeEdit(Node(node), Field(true, "spec", "unschedulable"))
 }
 
 // Uncordon marks a node schedulable.
 func Uncordon(node string) Steps {
-	return Kubectl(Modifies, "", "uncordon", node).merging(Node(node), Field(nil, "spec", "unschedulable"))
+	return Kubectl(Modifies, "", "uncordon", node).withMergeEdit(Node(node), Field(nil, "spec", "unschedulable"))
 }
 
 // Taint adds a taint to a node.
 func Taint(node *corev1.Node, taint corev1.Taint) Steps {
-	undo := tainting(node.Name, node.Spec.Taints, taint.Key+":"+string(taint.Effect)+"-")
-	return tainting(node.Name, append(slices.Clone(node.Spec.Taints), taint), taint.ToString()).UndoneBy(undo)
+	undo := taintCommand(node.Name, node.Spec.Taints, taint.Key+":"+string(taint.Effect)+"-")
+	return taintCommand(node.Name, append(slices.Clone(node.Spec.Taints), taint), taint.ToString()).UndoneBy(undo)
 }
 
-// tainting names single taints, where a patch would replace the list and with it the taints that controllers have set since.
-func tainting(node string, result []corev1.Taint, args ...string) Steps {
-	return Kubectl(Modifies, "", append([]string{"taint", "nodes", node}, args...)...).merging(Node(node), Field(result, "spec", "taints"))
+// taintCommand is kubectl taint. A patch would replace the whole list, including taints that controllers have set since.
+func taintCommand(node string, result []corev1.Taint, args ...string) Steps {
+	return Kubectl(Modifies, "", append([]string{"taint", "nodes", node}, args...)...).withMergeEdit(Node(node), Field(result, "spec", "taints"))
 }
 
 // RemoveTaint removes a node's taints with a key, and with the effect if one is given.
@@ -104,11 +104,11 @@ func RemoveTaint(node *corev1.Node, key string, effect corev1.TaintEffect) Steps
 	if effect != "" {
 		key += ":" + string(effect)
 	}
-	steps := tainting(node.Name, left, key+"-")
+	steps := taintCommand(node.Name, left, key+"-")
 	if len(removed) == 0 {
 		return steps
 	}
-	return steps.UndoneBy(tainting(node.Name, node.Spec.Taints, removed...))
+	return steps.UndoneBy(taintCommand(node.Name, node.Spec.Taints, removed...))
 }
 
 // Scale sets the replicas of a workload.
@@ -119,7 +119,7 @@ func Scale(o Object, replicas int64) Steps {
 
 // Resume continues the rollout of a paused Deployment.
 func Resume(o Object) Steps {
-	return Rollout("resume", o).merging(o, Field(nil, "spec", "paused"))
+	return Rollout("resume", o).withMergeEdit(o, Field(nil, "spec", "paused"))
 }
 
 // Delete deletes an object.

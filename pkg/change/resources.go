@@ -9,9 +9,9 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 )
 
-// Resources is a change of requests, limits, environment variables, probes or an emptyDir in a pod's spec. What it does not name stays.
+// Resources is a change of requests, limits, environment variables, probes or an emptyDir in a pod's spec. Other fields are unchanged.
 type Resources struct {
-	// Container gets Own. Init says that it is one of spec.initContainers.
+	// Own has the requests and limits to set on Container. Init is true if that is one of spec.initContainers.
 	Container string
 	Init      bool
 	Own       corev1.ResourceRequirements
@@ -36,7 +36,8 @@ func (r Resources) OfPod() bool { return len(r.Pod.Requests)+len(r.Pod.Limits) >
 
 // OfContainer reports whether it changes a container.
 func (r Resources) OfContainer() bool {
-	return r.resizes() || len(r.Env) > 0 || r.MountPath != "" || r.OfProbes()
+	changesRuntimeSettings := len(r.Env) > 0 || r.MountPath != ""
+	return r.resizes() || changesRuntimeSettings || r.OfProbes()
 }
 
 // OfProbes reports whether it changes a probe.
@@ -48,8 +49,8 @@ func (r Resources) probes() map[string]*corev1.Probe {
 	return out
 }
 
-// own is the patch of the container's resources.
-func (r Resources) own() any {
+// containerResources is the patch of the container's resources.
+func (r Resources) containerResources() any {
 	if r.NoLimit == "" {
 		return r.Own
 	}
@@ -87,7 +88,7 @@ func (r Resources) Spec() map[string]any {
 		}
 		container := map[string]any{"name": r.Container}
 		if r.resizes() {
-			container["resources"] = r.own()
+			container["resources"] = r.containerResources()
 		}
 		for field, probe := range r.probes() {
 			container[field] = probe
@@ -154,13 +155,13 @@ func (r Resources) amounts() string {
 	return "resources: {" + strings.Join(parts, ", ") + "}"
 }
 
-func quantities(list corev1.ResourceList, between, next string) string {
+func quantities(list corev1.ResourceList, assign, separator string) string {
 	var parts []string
 	for _, name := range slices.Sorted(maps.Keys(list)) {
 		q := list[name]
-		parts = append(parts, string(name)+between+q.String())
+		parts = append(parts, string(name)+assign+q.String())
 	}
-	return strings.Join(parts, next)
+	return strings.Join(parts, separator)
 }
 
 // InTemplate nests a patch of a pod below the path of an object's pod template. For a pod it is the patch itself.
@@ -177,7 +178,7 @@ func InTemplate(o Object, patch any) any {
 // SetResources changes the pod template of a workload.
 func SetResources(o Object, r Resources) Steps {
 	patch := StrategicPatch(o, InTemplate(o, Field(r.Spec(), "spec")))
-	if r.OfPod() || r.Volume != "" || r.Init || r.OfProbes() || r.NoLimit != "" || len(r.Env) > 0 && r.resizes() { // one patch starts one rollout
+	if r.needsPatch() {
 		return patch
 	}
 	args := []string{"-c", r.Container}
@@ -194,6 +195,17 @@ func SetResources(o Object, r Resources) Steps {
 		args = append(args, "--limits="+quantities(r.Own.Limits, "=", ","))
 	}
 	return on(Modifies, "set resources", o, args...).Making(Modifies, patch.Edits()...)
+}
+
+// needsPatch reports whether no single "kubectl set resources" or "kubectl set env" can make the change.
+func (r Resources) needsPatch() bool {
+	switch {
+	case r.OfPod(), r.Volume != "", r.Init: // not in spec.containers
+		return true
+	case r.OfProbes(), r.NoLimit != "":
+		return true
+	}
+	return len(r.Env) > 0 && r.resizes() // two commands would start two rollouts
 }
 
 // Resize changes a running pod in place.

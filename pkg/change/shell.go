@@ -32,14 +32,29 @@ const singleQuotes = "'‘’‚‛"
 
 // bare reports whether no shell gives any character of the text a meaning.
 func bare(text string) bool {
-	// zsh expands a leading =. PowerShell splats a leading @, stops parsing at --%, and splits -x.y at the dot.
-	short := strings.HasPrefix(text, "-") && !strings.HasPrefix(text, "--")
-	if text == "" || strings.ContainsAny(text[:1], "=@,") || text == "--%" || strings.HasSuffix(text, ",") || short && strings.ContainsAny(text, ".:") {
+	if text == "" || strings.ContainsFunc(text, needsQuotes) {
 		return false
 	}
-	return !strings.ContainsFunc(text, func(r rune) bool {
-		return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9') && !strings.ContainsRune("-_./:=,@%+", r)
-	})
+	expandedByZsh := text[0] == '='
+	return !expandedByZsh && !specialInPowerShell(text)
+}
+
+func needsQuotes(r rune) bool {
+	const safe = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_./:=,@%+"
+	return !strings.ContainsRune(safe, r)
+}
+
+// specialInPowerShell reports whether PowerShell changes a word: it splats a leading @, takes an outer comma for an array, stops parsing
+// at --%, and splits -x.y at the dot.
+func specialInPowerShell(word string) bool {
+	if strings.HasPrefix(word, "@") || word == "--%" {
+		return true
+	}
+	if strings.HasPrefix(word, ",") || strings.HasSuffix(word, ",") {
+		return true
+	}
+	shortFlag := strings.HasPrefix(word, "-") && !strings.HasPrefix(word, "--")
+	return shortFlag && strings.ContainsAny(word, ".:")
 }
 
 // Line quotes and joins the arguments of one command.

@@ -28,14 +28,14 @@ type Step struct {
 	// InSource: the edits are made in the chart, manifest or custom resource that their object comes from.
 	InSource bool
 
-	// Undo, Final and Transient describe a step whose undo does not follow from its edits. Undo takes it back, Final says in a
-	// sentence what nothing can, and a Transient step changes no setting.
+	// Undo, Final and Transient describe a step whose undo does not follow from its edits. Undo reverts it, Final is a sentence on what cannot
+	// be reverted, and a Transient step changes no setting.
 	Undo      Steps
 	Final     string
 	Transient bool
 	// Confirm is set on a destructive step that its edits do not show to be one. It only reads, and shows whether the step is needed.
 	Confirm Steps
-	// Barred says in a sentence why the user cannot take the step. Such a step has no command.
+	// Barred is a sentence on why the user cannot run the step. Such a step has no command.
 	Barred string
 }
 
@@ -84,10 +84,10 @@ func (s Steps) Making(effect Effect, edits ...Edit) Steps {
 	return s.withLast(func(last *Step) { last.Effect, last.Edits = effect, edits })
 }
 
-// UndoneBy declares what takes the last step back.
+// UndoneBy declares the steps that revert the last step.
 func (s Steps) UndoneBy(undo Steps) Steps { return s.withLast(func(last *Step) { last.Undo = undo }) }
 
-// Irreversible says in a sentence what cannot be restored after the last step.
+// Irreversible declares, in a sentence, what cannot be restored after the last step.
 func (s Steps) Irreversible(why string) Steps {
 	return s.withLast(func(last *Step) { last.Final = why })
 }
@@ -117,7 +117,8 @@ func (s Step) destroys(e Edit) bool {
 	if len(s.Pipeline) == 0 || s.Effect != Deletes {
 		return false
 	}
-	return e.Type != TypeDelete || e.Kind != "Pod" && e.Kind != "PodDisruptionBudget" || slices.Contains(s.Pipeline[0], "--force")
+	routineDeletion := e.Type == TypeDelete && (e.Kind == "Pod" || e.Kind == "PodDisruptionBudget")
+	return !routineDeletion || slices.Contains(s.Pipeline[0], "--force")
 }
 
 func (s Steps) withLast(update func(*Step)) Steps {
@@ -152,11 +153,11 @@ func (s Steps) Edits() []Edit {
 
 // Effect is the most severe effect of any step.
 func (s Steps) Effect() Effect {
-	most := Reads
+	severest := Reads
 	for _, step := range s {
-		most = max(most, step.Effect)
+		severest = max(severest, step.Effect)
 	}
-	return most
+	return severest
 }
 
 // Runnable reports whether there is a command to paste.
@@ -174,10 +175,13 @@ func (s Steps) Runs(argv ...string) bool {
 // Equal reports whether both run the same commands and make the same edits.
 func (s Steps) Equal(other Steps) bool {
 	return slices.EqualFunc(s, other, func(a, b Step) bool {
-		return a.Output == b.Output && slices.EqualFunc(a.Pipeline, b.Pipeline, slices.Equal) && slices.EqualFunc(a.Edits, b.Edits, func(a, b Edit) bool {
-			return a.Object == b.Object && a.Subresource == b.Subresource && a.Type == b.Type && slices.Equal(a.Patch, b.Patch)
-		})
+		return a.Output == b.Output && slices.EqualFunc(a.Pipeline, b.Pipeline, slices.Equal) && slices.EqualFunc(a.Edits, b.Edits, sameEdit)
 	})
+}
+
+func sameEdit(a, b Edit) bool {
+	sameTarget := a.Object == b.Object && a.Subresource == b.Subresource
+	return sameTarget && a.Type == b.Type && slices.Equal(a.Patch, b.Patch)
 }
 
 // String is the text to paste into a shell: a line for each step, and for each command of a pipeline.

@@ -15,11 +15,11 @@ type Store interface {
 	// Exact reports whether the real object has this value in a field, or no value if it is nil. It is false for a value that may
 	// have been masked or dropped. The path has the names of fields, and nothing for the items of a list.
 	Exact(o Object, path []string, value any) bool
-	// Refuses is why the cluster would reject the inverse of an edit, "" if it would not.
+	// Refuses returns why the API server would reject the inverse of an edit, or "".
 	Refuses(edit, inverse Edit) string
 }
 
-// Undo takes a fix back, as far as that is possible.
+// Undo reverts a fix, as far as that is possible.
 type Undo struct {
 	// Steps restore the old values. They have commands where the fix has them.
 	Steps Steps
@@ -42,37 +42,37 @@ func NewLedger(store Store) *Ledger { return &Ledger{store, map[Object][]byte{}}
 // Undo records a fix, and returns what restores the state before it. It is empty for a fix that changes nothing.
 func (l *Ledger) Undo(fix Steps) Undo {
 	var u Undo
-	var idle Steps
+	var noOps Steps
 	for _, step := range fix {
 		switch {
 		case step.Effect == Reads, step.Transient:
 		case len(step.Undo) > 0:
 			u.Steps = step.Undo.Then(u.Steps)
 			if step.Effect == Deletes {
-				u.Lost = appendNew(u.Lost, cmp.Or(step.Final, lostForGood))
+				u.Lost = appendNew(u.Lost, cmp.Or(step.Final, deletionIsFinal))
 			}
 		case step.Final != "":
 			u.Lost = appendNew(u.Lost, step.Final)
 		case step.Effect == Deletes && !slices.ContainsFunc(step.Edits, func(e Edit) bool { return e.Type == TypeDelete }):
-			u.Lost = appendNew(u.Lost, lostForGood)
+			u.Lost = appendNew(u.Lost, deletionIsFinal)
 		case len(step.Edits) == 0:
 			u.Unknown = appendNew(u.Unknown, "No undo is known for this command.")
 		default:
 			for _, e := range step.Edits {
-				idle = idle.Then(l.undoEdit(&u, e, len(step.Pipeline) > 0))
+				noOps = noOps.Then(l.undoEdit(&u, e, len(step.Pipeline) > 0))
 			}
 		}
 	}
 	if len(u.Steps)+len(u.Lost)+len(u.Unknown) == 0 {
-		u.Steps = idle
+		u.Steps = noOps
 	}
 	return u
 }
 
-const lostForGood = "What this deletes cannot be restored."
+const deletionIsFinal = "What this deletes cannot be restored."
 
 // undoEdit adds the inverse of an edit to u. If the edit changes nothing, it returns the inverse instead.
-func (l *Ledger) undoEdit(u *Undo, e Edit, runs bool) (idle Steps) {
+func (l *Ledger) undoEdit(u *Undo, e Edit, hasCommand bool) (noOps Steps) {
 	var steps Steps
 	changes := true
 	switch e.Type {
@@ -86,14 +86,14 @@ func (l *Ledger) undoEdit(u *Undo, e Edit, runs bool) (idle Steps) {
 		before := l.object(e.Object)
 		inverse, differs, err := l.invert(e, before)
 		if err != nil {
-			steps = u.rollBack(e, before, runs)
+			steps = u.rollBack(e, before, hasCommand)
 		} else if why := l.store.Refuses(e, inverse); why != "" {
 			u.Lost = appendNew(u.Lost, why)
 		} else {
 			steps, changes = commandOf(inverse), differs
 		}
 	}
-	if !runs {
+	if !hasCommand {
 		steps = steps.Manual()
 	}
 	if !changes {
@@ -127,12 +127,13 @@ func (l *Ledger) invert(e Edit, before []byte) (inverse Edit, changes bool, err 
 }
 
 // rollBack undoes an edit whose old values were not read. The cluster has them only for the template of a workload with revisions.
-func (u *Undo) rollBack(e Edit, before []byte, runs bool) Steps {
+func (u *Undo) rollBack(e Edit, before []byte, hasCommand bool) Steps {
 	var stored struct{ Spec struct{ Paused bool } }
 	_ = json.Unmarshal(before, &stored) // without the object, kubectl itself refuses a paused Deployment
 	steps := Rollout("undo", e.Object)
-	again := slices.ContainsFunc(u.Steps, func(s Step) bool { return steps.Equal(Steps{s}) }) // two revisions
-	if runs && e.RollsOut() && !stored.Spec.Paused && !again {
+	alreadyRolledBack := slices.ContainsFunc(u.Steps, func(s Step) bool { return steps.Equal(Steps{s}) }) // two revisions
+	makesRevision := hasCommand && e.RollsOut() && !stored.Spec.Paused
+	if makesRevision && !alreadyRolledBack {
 		u.Conditions = appendNew(u.Conditions, "It returns to the previous revision, so run it only if the fix made the latest one.")
 		return steps
 	}

@@ -26,7 +26,7 @@ var errFinding = errors.New("a finding matches --fail-on")
 func Main(ctx context.Context, args []string, streams genericiooptions.IOStreams) int {
 	cmd := NewCmdNoderes(streams)
 	defer release(cmd)
-	cmd.SetArgs(bareDryRun(args))
+	cmd.SetArgs(joinDryRunValue(args))
 	err := cmd.ExecuteContext(ctx)
 	if dry := (dryRunOutput{}); errors.As(err, &dry) {
 		err = dry.write(streams.Out)

@@ -18,7 +18,7 @@ import (
 	"k8s.io/klog/v2"
 )
 
-// addConnectionFlags are for who does not read nodes.
+// addConnectionFlags adds kubectl's connection flags, without those of the debug pod.
 func (o *clusterOptions) addConnectionFlags(cmd *cobra.Command) {
 	flags := cmd.PersistentFlags()
 	var connection pflag.FlagSet
@@ -120,7 +120,7 @@ func addVerbosity(cmd *cobra.Command) {
 	mustRegister(cmd, "v", cobra.NoFileCompletions)
 }
 
-// goFlag is a flag of package flag by the name that kubectl gives its type.
+// goFlag adapts klog's -v to pflag, with the type name that kubectl shows.
 type goFlag struct{ flag.Value }
 
 func (goFlag) Type() string { return "Level" }

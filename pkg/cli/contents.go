@@ -14,10 +14,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// mostListed is how many bytes of names a message tells.
-const mostListed = 60
+// maxListedBytes bounds the names in a message.
+const maxListedBytes = 60
 
-// contents tells what can be asked of a bundle: "17 pods of namespace shop; node smt2".
+// contents summarizes a bundle: "17 pods in namespace shop; node smt2".
 func contents(s *snapshot.Snapshot) string {
 	var parts []string
 	if pods, err := s.Pods(); err == nil && len(pods) > 0 {
@@ -46,14 +46,14 @@ func counted(n int, what string) string {
 	return fmt.Sprintf("%d %s", n, what)
 }
 
-// listed names what there is, "nodes a, b", as far as a line has room.
+// listed returns "nodes a, b", or a count and the first names if they do not fit on a line.
 func listed(what string, names []string) string {
-	room, told := mostListed-len(names[0]), names[:1]
+	room, shown := maxListedBytes-len(names[0]), names[:1]
 	for _, name := range names[1:] {
 		if room -= len(name) + 2; room < 0 {
-			return fmt.Sprintf("%s, such as %s", counted(len(names), what), strings.Join(told, ", "))
+			return fmt.Sprintf("%s, such as %s", counted(len(names), what), strings.Join(shown, ", "))
 		}
-		told = append(told, name)
+		shown = append(shown, name)
 	}
 	if len(names) > 1 {
 		what += "s"
@@ -61,7 +61,7 @@ func listed(what string, names []string) string {
 	return what + " " + strings.Join(names, ", ")
 }
 
-// errNoSubject says what is missing where a bundle is named and nothing in it.
+// errNoSubject is the error for --from without an object to explain. It lists the bundle's contents.
 func (o *explainOptions) errNoSubject(cmd *cobra.Command) error {
 	if err := o.validate(); err != nil {
 		return err
@@ -74,7 +74,7 @@ func (o *explainOptions) errNoSubject(cmd *cobra.Command) error {
 		fmt.Errorf("--from=%s has %s", o.from, contents(s)), seeHelp(cmd.CommandPath()))
 }
 
-// soleNode is the one that is meant where a bundle is asked without a node's name: that of a recording, or the only one that was read.
+// soleNode is the default node of a bundle: that of a demo recording, or the only one that was read.
 func (o *sourceOptions) soleNode() (string, error) {
 	if name, isDemo := o.recording(); isDemo {
 		recording, err := demo.Find(name)

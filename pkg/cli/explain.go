@@ -147,7 +147,7 @@ func NewCmdExplain(streams genericiooptions.IOStreams) *cobra.Command {
 				}
 				return pod.execute(cmd, args)
 			case kind == kindNode && ok && pod.history.sinceFlag != "":
-				return usageErrorf(cmd, pastOfPods)
+				return usageErrorf(cmd, sinceHint)
 			case kind == kindNode && ok:
 				return node.execute(cmd, args)
 			case kind == kindNodePool && ok:

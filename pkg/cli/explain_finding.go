@@ -48,7 +48,7 @@ func newCmdExplainFinding(streams genericiooptions.IOStreams) *cobra.Command {
 	}
 }
 
-// explainFindings writes the pages of codes. A wrong one does not keep the others.
+// explainFindings writes the page of each code. It continues after an unknown code.
 func explainFindings(streams genericiooptions.IOStreams, codes []string) error {
 	var errs []error
 	for i, word := range codes {

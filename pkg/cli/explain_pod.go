@@ -171,7 +171,7 @@ func (o *ExplainPodOptions) Run(ctx context.Context) error {
 	if o.selection != nil {
 		err := o.runSelection(ctx)
 		if refs := o.selection.Workloads; len(refs) == 1 {
-			if ref, ok := o.namesake(err); ok {
+			if ref, ok := o.customKindWithSameName(err); ok {
 				refs[0] = ref
 				return o.runSelection(ctx)
 			}

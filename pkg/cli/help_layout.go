@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// helpWidth is the terminal's, within what reads well; 80 elsewhere.
+// helpWidth is the terminal's width up to 120, or 80 if w is not a terminal.
 func helpWidth(w io.Writer) int {
 	if width := terminalWidth(w); width > 0 {
 		return min(width, 120)
@@ -16,7 +16,7 @@ func helpWidth(w io.Writer) int {
 	return 80
 }
 
-// fill writes text behind a lead and wraps it between words; further lines start with indent. Width 0 wraps nothing.
+// fill wraps text between words. The first line starts with lead, and the others with indent. Width 0 wraps nothing.
 func fill(lead, indent, text string, width int) string {
 	return fillWords(lead, indent, strings.Fields(text), width)
 }
@@ -25,7 +25,9 @@ func fillWords(lead, indent string, words []string, width int) string {
 	var b strings.Builder
 	line, space := lead, ""
 	for _, word := range words {
-		if width > 0 && len(line)+len(space)+len(word) > width && (space != "" || len(line) > len(indent)) {
+		overflows := width > 0 && len(line)+len(space)+len(word) > width
+		breakGainsRoom := space != "" || len(line) > len(indent)
+		if overflows && breakGainsRoom {
 			b.WriteString(strings.TrimRight(line, " ") + "\n")
 			line, space = indent, ""
 		}
@@ -34,10 +36,10 @@ func fillWords(lead, indent string, words []string, width int) string {
 	return b.String() + strings.TrimRight(line, " ") + "\n"
 }
 
-// twoColumns aligns names and wraps what is said of each. A long name does not widen the column for the others.
+// twoColumns aligns names and wraps their descriptions. A long name does not widen the column for the others.
 func twoColumns(rows [][2]string, width int) string {
-	const leastIndent = 8 // deeper than any flag starts
-	column := leastIndent
+	const minIndent = 8 // deeper than any flag starts
+	column := minIndent
 	for _, row := range rows {
 		if n := len(row[0]) + 2; width == 0 || n <= width*2/5 {
 			column = max(column, n)

@@ -19,22 +19,22 @@ import (
 // prometheusVariable names the Prometheus where no flag does.
 const prometheusVariable = "NODERES_PROMETHEUS"
 
-// nobody is --prometheus where no server is to be asked.
-const nobody = "none"
+// noPrometheus is the value of --prometheus that disables history.
+const noPrometheus = "none"
 
-// historyOptions say of which time that is over, and which Prometheus stored it.
+// historyOptions select a past time range, and the Prometheus to query.
 type historyOptions struct {
 	sinceFlag, untilFlag string
 	url                  string
 	headers, match       []string
 	with                 history.Credentials
 
-	since time.Duration // 0: nothing is asked for
+	since time.Duration // 0 without --since
 	until time.Time
 }
 
-// pastOfPods says what has a past.
-const pastOfPods = "--since applies only to pods, workloads and NodePools: use explain deploy/NAME --since=12h, or top pods --since=12h"
+// sinceHint is the hint for --since on a command that has no history.
+const sinceHint = "--since applies only to pods, workloads and NodePools: use explain deploy/NAME --since=12h, or top pods --since=12h"
 
 func (o *historyOptions) addFlags(cmd *cobra.Command) {
 	flags := cmd.Flags()
@@ -59,7 +59,7 @@ func (o *historyOptions) complete() error {
 		}
 		return nil
 	}
-	if o.url == nobody {
+	if o.url == noPrometheus {
 		return errors.New("--since needs Prometheus and cannot be used with --prometheus=none")
 	}
 	var err error
@@ -77,9 +77,9 @@ func (o *historyOptions) complete() error {
 	return nil
 }
 
-// request is what is asked of the cluster and its Prometheus; nil for nothing. Without --since the past is asked where it is needed.
+// request returns the history to collect, or nil if it is disabled. Without --since, Prometheus is queried only on demand.
 func (o *historyOptions) request() (*collect.History, error) {
-	if o.url == nobody {
+	if o.url == noPrometheus {
 		return nil, nil
 	}
 	want := &collect.History{Since: o.since, Until: o.until}
@@ -94,7 +94,7 @@ func (o *historyOptions) request() (*collect.History, error) {
 	if address == "" {
 		address = os.Getenv(prometheusVariable)
 	}
-	if address == nobody {
+	if address == noPrometheus {
 		return nil, nil
 	}
 	if address == "" {
@@ -119,14 +119,14 @@ func (o *historyOptions) request() (*collect.History, error) {
 	return want, nil
 }
 
-// read is what a snapshot has of the time that is asked about.
+// read returns the snapshot's history for the requested time range.
 func (o *historyOptions) read(s *snapshot.Snapshot) *diagnose.History {
 	return diagnose.ReadHistory(s, o.since, o.until)
 }
 
 // parseDays reads a duration that may be in days.
 func parseDays(flag, text string) (time.Duration, error) {
-	const most = 31 * 24 * time.Hour
+	const maxRange = 31 * 24 * time.Hour
 	written := text
 	if days, ok := strings.CutSuffix(text, "d"); ok {
 		var n int
@@ -136,7 +136,7 @@ func parseDays(flag, text string) (time.Duration, error) {
 		written = fmt.Sprintf("%dh", 24*n)
 	}
 	length, err := time.ParseDuration(written)
-	if err != nil || length <= 0 || length > most {
+	if err != nil || length <= 0 || length > maxRange {
 		return 0, fmt.Errorf("%s=%q must be a duration from 1m to 31d, such as 24h or 7d", flag, text)
 	}
 	return length, nil

@@ -19,14 +19,14 @@ type manifestOptions struct {
 	recursive bool
 }
 
-// addFlags adds them. Kind is what the help has called the value from the start.
+// addFlags adds -f and -R. kind is the type name of -f in the help.
 func (o *manifestOptions) addFlags(cmd *cobra.Command, kind, usage string) {
 	flags := cmd.Flags()
 	flags.VarP(repeated{&o.files, kind}, "filename", "f", usage+". A file, a directory, or - for standard input. Can be repeated")
 	flags.BoolVarP(&o.recursive, "recursive", "R", false, "Read directories given with --filename recursively")
 }
 
-// validate refuses to read standard input as a bundle too.
+// validate rejects standard input for both -f and --from.
 func (o *manifestOptions) validate(from string) error {
 	if from == "-" && slices.Contains(o.files, "-") {
 		return errors.New("--filename and --from cannot both read standard input: save one input to a file")
@@ -38,19 +38,19 @@ func (o *manifestOptions) read(in io.Reader) ([]manifest.Object, error) {
 	return manifest.Read(in, o.files, o.recursive)
 }
 
-// notePassedOver counts the objects of kinds that a command does not ask about.
-func notePassedOver(w io.Writer, objects []manifest.Object, asked func(kind string) bool) {
-	others := slices.DeleteFunc(slices.Clone(objects), func(o manifest.Object) bool { return asked(o.Kind) })
+// noteSkippedKinds prints a note that counts the objects of unsupported kinds.
+func noteSkippedKinds(w io.Writer, objects []manifest.Object, supported func(kind string) bool) {
+	others := slices.DeleteFunc(slices.Clone(objects), func(o manifest.Object) bool { return supported(o.Kind) })
 	if len(others) > 0 {
 		fmt.Fprintln(w, render.Escape("note: skipped "+manifest.Kinds(others)))
 	}
 }
 
-// noteIgnored tells of fields that are not known, and so count for nothing.
+// noteIgnored prints a note that lists unknown fields.
 func noteIgnored(w io.Writer, place string, fields []string) {
-	const most = 5
-	if len(fields) > most {
-		fields = append(fields[:most:most], fmt.Sprintf("%d more", len(fields)-most))
+	const maxFields = 5
+	if len(fields) > maxFields {
+		fields = append(fields[:maxFields:maxFields], fmt.Sprintf("%d more", len(fields)-maxFields))
 	}
 	if len(fields) > 0 {
 		fmt.Fprintf(w, "note: %s: ignoring unknown fields: %s\n", render.Escape(place), render.Escape(strings.Join(fields, ", ")))

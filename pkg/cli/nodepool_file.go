@@ -11,7 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// readNodePools reads the NodePools of files as the API server would store them. Objects of other kinds may stand beside them.
+// readNodePools reads the NodePools of -f as the API server would store them, and skips other kinds.
 func (o *BudgetsOptions) readNodePools() ([]karpenter.NodePool, error) {
 	objects, err := o.manifests.read(o.In)
 	if err != nil {
@@ -39,7 +39,7 @@ func (o *BudgetsOptions) readNodePools() ([]karpenter.NodePool, error) {
 		pools = append(pools, pool)
 	}
 	if o.output == formatText && len(pools) > 0 {
-		notePassedOver(o.ErrOut, objects, func(kind string) bool { return kind == "NodePool" })
+		noteSkippedKinds(o.ErrOut, objects, func(kind string) bool { return kind == "NodePool" })
 	}
 	if len(pools) == 0 {
 		return nil, fmt.Errorf("no NodePool found in %s", manifest.Kinds(objects))
@@ -47,8 +47,7 @@ func (o *BudgetsOptions) readNodePools() ([]karpenter.NodePool, error) {
 	return pools, nil
 }
 
-// parseNodePool reads a NodePool as the API server would store it. What it would
-// refuse is an error that names every rule. Ignored are fields that are not known.
+// parseNodePool defaults and validates a NodePool as the API server does. The error lists every violation, and ignored the unknown fields.
 func parseNodePool(object manifest.Object, version string) (pool karpenter.NodePool, ignored []string, err error) {
 	if object.APIVersion == "karpenter.sh/v1beta1" {
 		return pool, nil, errors.New("karpenter.sh/v1beta1 was removed in Karpenter 1.1: use karpenter.sh/v1, change consolidationPolicy WhenUnderutilized to WhenEmptyOrUnderutilized, move expireAfter to spec.template.spec, and replace apiVersion with group in nodeClassRef")

@@ -18,7 +18,8 @@ import (
 func (o *sourceOptions) cutOwners(args []string, namespace string) (owners []workload.Ref, rest []string, err error) {
 	for _, arg := range args {
 		word, name, _ := strings.Cut(arg, "/")
-		if word == "" || name == "" || strings.Contains(name, "/") || isType(word) || word == namespace {
+		hasTwoParts := word != "" && name != "" && !strings.Contains(name, "/")
+		if !hasTwoParts || isType(word) || word == namespace {
 			rest = append(rest, arg)
 			continue
 		}
@@ -31,17 +32,17 @@ func (o *sourceOptions) cutOwners(args []string, namespace string) (owners []wor
 			owners = append(owners, ref)
 			continue
 		case namespace != "":
-			return nil, nil, errors.Join(fmt.Errorf("%q is not in namespace %q", arg, namespace), o.asType(word, name, namespace))
+			return nil, nil, errors.Join(fmt.Errorf("%q is not in namespace %q", arg, namespace), o.errNotAType(word, name, namespace))
 		case !isPod:
-			o.typeHint = o.asType(word, name, namespace)
+			o.typeHint = o.errNotAType(word, name, namespace)
 		}
 		rest = append(rest, arg)
 	}
 	return owners, rest, nil
 }
 
-// asType says why WORD/NAME was not taken for TYPE/NAME.
-func (o *sourceOptions) asType(word, name, namespace string) error {
+// errNotAType explains why WORD/NAME was not accepted as TYPE/NAME.
+func (o *sourceOptions) errNotAType(word, name, namespace string) error {
 	if near := nearestType(word, name); near != nil {
 		return near
 	}
@@ -96,8 +97,8 @@ func (o *sourceOptions) withTypeHint(err error) error {
 	return errors.Join(err, o.typeHint)
 }
 
-// namesake finds the controller behind a workload that was not found. Some operators have kinds with built-in names, such as StatefulSet.
-func (o *sourceOptions) namesake(err error) (workload.Ref, bool) {
+// customKindWithSameName finds the controller behind a workload that was not found. Some operators have kinds with built-in names, such as StatefulSet.
+func (o *sourceOptions) customKindWithSameName(err error) (workload.Ref, bool) {
 	var missing *workload.NotFoundError
 	if !errors.As(err, &missing) || missing.Ref.Kind.IsCustom() {
 		return workload.Ref{}, false

@@ -15,8 +15,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// refuseTerminal keeps a page, whose bundle is megabytes of text, from a screen. It is
-// asked before a cluster is read.
+// refuseTerminal rejects HTML output to a terminal, because the embedded bundle is megabytes of text. Call it before reading the cluster.
 func (o *outputOptions) refuseTerminal(out io.Writer) error {
 	if _, isTerminal := term.GetFdInfo(out); !isTerminal || !o.isPage() {
 		return nil
@@ -26,7 +25,7 @@ func (o *outputOptions) refuseTerminal(out io.Writer) error {
 
 func (o *outputOptions) isPage() bool { return strings.EqualFold(o.output, formatHTML) }
 
-// holdsBundle says whether the output has all that was read in it.
+// holdsBundle reports whether the output embeds the collected data.
 func (o *outputOptions) holdsBundle() bool { return o.isPage() && !o.noBundle }
 
 // redacted is a bundle as a live run would have collected it, so that a page quotes no secret from it. One that cannot be packed
@@ -62,13 +61,13 @@ func (o *outputOptions) page(w io.Writer, reports []report.Report, selection *re
 	return page.Write(w, reports, options)
 }
 
-// bundleOf packs what a page is to hold, and says what that is.
+// bundleOf packs and describes the bundle that a page embeds.
 func bundleOf(s *snapshot.Snapshot, asked func(namespace string) bool) *page.Bundle {
 	b := &page.Bundle{Holds: contents(s), CapturedAt: s.Manifest().CapturedAt}
 	if nodes := s.ReadNodes(); len(nodes) > 0 {
 		b.Files = listed("node", nodes)
 	}
-	archive := &archiveBuffer{most: page.MostBundle}
+	archive := &archiveBuffer{limit: page.MostBundle}
 	if err := collect.WriteRedactedFor(archive, s, asked); err != nil {
 		b.Unpacked = err.Error()
 		return b
@@ -80,23 +79,23 @@ func bundleOf(s *snapshot.Snapshot, asked func(namespace string) bool) *page.Bun
 	return b
 }
 
-// archiveBuffer keeps what is written as long as it is not too much, and counts all.
+// archiveBuffer counts all bytes written, and keeps them only while they are within the limit.
 type archiveBuffer struct {
-	kept bytes.Buffer
-	most int
-	size int64
+	kept  bytes.Buffer
+	limit int
+	size  int64
 }
 
 func (b *archiveBuffer) Write(data []byte) (int, error) {
 	b.size += int64(len(data))
-	if b.size <= int64(b.most) {
+	if b.size <= int64(b.limit) {
 		return b.kept.Write(data)
 	}
 	b.kept = bytes.Buffer{}
 	return len(data), nil
 }
 
-// question asks a page what the first of its reports tells.
+// question returns the arguments that reproduce the first report.
 func question(reports []report.Report) []string {
 	words := []string{"explain", "pods", "-A"}
 	if len(reports) > 0 {
@@ -122,7 +121,7 @@ func question(reports []report.Report) []string {
 	return words
 }
 
-// flagWords are flags with their values, those without one left out.
+// flagWords returns the pairs of flag and value whose value is not empty.
 func flagWords(pairs ...string) []string {
 	var words []string
 	for i := 0; i < len(pairs); i += 2 {

@@ -87,7 +87,8 @@ func (o *planOptions) prepare(args []string) (err error) {
 	if err := errors.Join(o.explainOptions.validate(), o.manifests.validate(o.from), o.karpenter.validate()); err != nil {
 		return err
 	}
-	if len(o.manifests.files) > 0 && (len(o.names) > 0 || o.output == formatPatch || len(o.windows) > 0) {
+	hasSearchOptions := len(o.names) > 0 || o.output == formatPatch || len(o.windows) > 0
+	if len(o.manifests.files) > 0 && hasSearchOptions {
 		return errors.New("--filename simulates the files and searches for no changes: it takes no NodePool names, no --window and no -o patch")
 	}
 	return nil

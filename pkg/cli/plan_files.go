@@ -23,10 +23,14 @@ import (
 )
 
 func isPlanned(kind string) bool {
-	return kind == "NodePool" || kind == "PodDisruptionBudget" || kind == "Deployment" || kind == "StatefulSet" || kind == "HorizontalPodAutoscaler"
+	switch kind {
+	case "NodePool", "PodDisruptionBudget", "Deployment", "StatefulSet", "HorizontalPodAutoscaler":
+		return true
+	}
+	return false
 }
 
-// readFiles reads the objects that plan simulates. Others may stand beside them.
+// readFiles reads the objects that plan simulates, and skips other kinds.
 func (o *planOptions) readFiles() (*diagnose.PlanFiles, error) {
 	objects, err := o.manifests.read(o.In)
 	if err != nil {
@@ -57,7 +61,7 @@ func (o *planOptions) readFiles() (*diagnose.PlanFiles, error) {
 	if len(seen) == 0 {
 		return nil, fmt.Errorf("there is no NodePool, PodDisruptionBudget, Deployment, StatefulSet or HorizontalPodAutoscaler in %s", manifest.Kinds(objects))
 	}
-	notePassedOver(o.ErrOut, objects, isPlanned)
+	noteSkippedKinds(o.ErrOut, objects, isPlanned)
 	return files, nil
 }
 
@@ -133,7 +137,9 @@ func validatePDB(spec policyv1.PodDisruptionBudgetSpec) error {
 		return errors.New(rejected + "minAvailable and maxUnavailable cannot both be set")
 	}
 	if value := cmp.Or(spec.MinAvailable, spec.MaxUnavailable); value != nil {
-		if n, err := intstr.GetScaledValueFromIntOrPercent(value, 100, true); err != nil || n < 0 || value.Type == intstr.String && n > 100 {
+		n, err := intstr.GetScaledValueFromIntOrPercent(value, 100, true)
+		over100Percent := value.Type == intstr.String && n > 100
+		if err != nil || n < 0 || over100Percent {
 			return fmt.Errorf(rejected+"%.80q is neither an integer of at least 0 nor a percentage up to 100%%", value)
 		}
 	}

@@ -44,8 +44,8 @@ type ScanOptions struct {
 	karpenter     karpenterOptions
 
 	scope diagnose.Scope
-	// inferred says that the namespace comes from NAMESPACE/NAME, which may as well be an unknown TYPE/NAME.
-	inferred bool
+	// namespaceInferred is true if the namespace comes from NAMESPACE/NAME, which could also be an unknown TYPE/NAME.
+	namespaceInferred bool
 }
 
 // NewScanOptions are the defaults.
@@ -88,7 +88,7 @@ func NewCmdScan(streams genericiooptions.IOStreams) *cobra.Command {
 	}
 	o.sourceOptions.addFlags(cmd)
 	o.cluster.addConnectionFlags(cmd)
-	takesLong(cmd)
+	useLongTimeout(cmd)
 	o.cluster.access.addTableFlags(cmd, completeAgents(o.cluster))
 	o.addFailOnFlag(cmd)
 	o.addFormatFlags(cmd, "text, wide (each row in full), markdown, html, csv, jsonl, prometheus, junit, name, patch, json, yaml",
@@ -122,7 +122,7 @@ func (o *ScanOptions) Complete(_ *cobra.Command, args []string) error {
 	if err := o.sourceOptions.complete(); err != nil {
 		return err
 	}
-	if o.cluster.access.access != string(collect.AccessNode) { // whose files tell the present by two readings
+	if o.cluster.access.access != string(collect.AccessNode) { // node files need two samples to show current rates
 		o.readsOnce()
 	}
 	owners, args, err := o.cutOwners(o.cutType(args), o.namespaceFlag)
@@ -136,7 +136,7 @@ func (o *ScanOptions) Complete(_ *cobra.Command, args []string) error {
 	if args, err = cutNamespaces(args, &o.namespaceFlag); err != nil {
 		return err
 	}
-	o.inferred = o.namespaceFlag != asked
+	o.namespaceInferred = o.namespaceFlag != asked
 	for _, arg := range args {
 		resource, name, typed := strings.Cut(arg, "/")
 		switch {
@@ -181,7 +181,7 @@ func (o *ScanOptions) cutType(args []string) []string {
 	return nil
 }
 
-// Validate refuses options that cannot be answered.
+// Validate rejects invalid combinations of options.
 func (o *ScanOptions) Validate(cmd *cobra.Command) error {
 	if err := o.outputOptions.validate(); err != nil {
 		return err
@@ -199,8 +199,8 @@ func (o *ScanOptions) Validate(cmd *cobra.Command) error {
 	if o.nodes && (o.selector != "" || o.namespaceFlag != "") {
 		return usageErrorf(cmd, "--nodes cannot be used with --selector or --namespace")
 	}
-	if o.maxNodes < 0 || o.maxNodes > mostScanned {
-		return fmt.Errorf("--max-nodes=%d must be between 0 and %d", o.maxNodes, mostScanned)
+	if o.maxNodes < 0 || o.maxNodes > maxScannedNodes {
+		return fmt.Errorf("--max-nodes=%d must be between 0 and %d", o.maxNodes, maxScannedNodes)
 	}
 	if o.resume != "" {
 		if o.from != "" || o.saved != "" {
@@ -212,21 +212,21 @@ func (o *ScanOptions) Validate(cmd *cobra.Command) error {
 }
 
 const (
-	// mostScanned bounds the nodes that are asked in one run.
-	mostScanned = 500
-	// mostByPod is how many nodes get a node pod by default, as many as there may be at once.
-	mostByPod = 8
+	// maxScannedNodes bounds the nodes that one run reads.
+	maxScannedNodes = 500
+	// defaultDebugPodNodes is the default of --max-nodes with --access=node: as many debug pods as run concurrently.
+	defaultDebugPodNodes = 8
 )
 
-// takesLong gives a command more time by default: a large cluster takes a minute to list.
-func takesLong(cmd *cobra.Command) {
+// useLongTimeout raises the default of --timeout: a large cluster takes a minute to list.
+func useLongTimeout(cmd *cobra.Command) {
 	flag := cmd.PersistentFlags().Lookup("timeout")
 	flag.DefValue = "2m0s"
 	_ = flag.Value.Set(flag.DefValue)
 }
 
-// earlier is the bundle to go on with, nil where there is none yet.
-func (o *ScanOptions) earlier() (*snapshot.Snapshot, error) {
+// openResumed opens the bundle of --resume. It returns nil if that does not exist yet.
+func (o *ScanOptions) openResumed() (*snapshot.Snapshot, error) {
 	if o.resume == "" {
 		return nil, nil
 	}
@@ -237,7 +237,7 @@ func (o *ScanOptions) earlier() (*snapshot.Snapshot, error) {
 	return s, err
 }
 
-// question is the command in words, but for what it reads.
+// question returns the arguments that repeat this scan, without the flags that select the input.
 func (o *ScanOptions) question() []string {
 	words := []string{"scan"}
 	for _, n := range o.filter.Names {
@@ -262,10 +262,12 @@ func (o *ScanOptions) question() []string {
 
 // text is the table, or each row in full where rows are named.
 func (o *ScanOptions) text(w io.Writer, r report.Report) error {
-	if o.output == formatWide || len(o.filter.Names) > 0 && !o.noHeaders {
+	namedRows := len(o.filter.Names) > 0 && !o.noHeaders
+	if o.output == formatWide || namedRows {
 		return render.Scan(w, r, true, o.style(w))
 	}
-	table := render.ScanOptions{Namespaces: o.allNamespaces || o.from == "" && o.scope.NodePool != ""}
+	liveNodePool := o.from == "" && o.scope.NodePool != ""
+	table := render.ScanOptions{Namespaces: o.allNamespaces || liveNodePool}
 	if o.noHeaders {
 		table.Summary = o.ErrOut
 	}
@@ -292,15 +294,15 @@ func (o *ScanOptions) Run(ctx context.Context) (err error) {
 		}
 		o.scope.Pods = sel
 	}
-	o.scope.Nodes = o.nodes || o.scope.NodePool != "" || o.scope.Pods.Namespace == "" && o.selector == ""
+	o.scope.Nodes = o.includesNodes()
 	want := collect.Request{Census: &collect.Census{Pods: o.scope.Pods, Nodes: o.scope.Nodes, NodePool: o.scope.NodePool, MostNodes: o.maxNodes}}
 	if o.scope.Nodes {
 		want.Removal = collect.WholeCluster
 	}
 	if o.cluster.access.access == string(collect.AccessNode) && !o.maxNodesFlag.Changed {
-		want.Census.MostNodes = mostByPod
+		want.Census.MostNodes = defaultDebugPodNodes
 	}
-	if want.Census.Earlier, err = o.earlier(); err != nil {
+	if want.Census.Earlier, err = o.openResumed(); err != nil {
 		return fmt.Errorf("--resume: %w", err)
 	}
 	s, _, err := o.read(ctx, want)
@@ -313,7 +315,7 @@ func (o *ScanOptions) Run(ctx context.Context) (err error) {
 		return err
 	}
 	known := r.Scan.Pods.Total > 0 || o.scope.Nodes
-	if !known && o.inferred {
+	if !known && o.namespaceInferred {
 		return fmt.Errorf("%q is neither a type that scan supports nor a namespace with pods", o.namespaceFlag)
 	}
 	scan.Keep(&r, o.filter)
@@ -345,4 +347,12 @@ func (o *ScanOptions) Run(ctx context.Context) (err error) {
 		tell(o.ErrOut, hinted+"no row matches: either no problem was found, or nothing has that name")
 	}
 	return o.checkFailOn([]report.Report{r})
+}
+
+// includesNodes reports whether nodes are scanned: on request, or with all pods of the cluster.
+func (o *ScanOptions) includesNodes() bool {
+	if o.nodes || o.scope.NodePool != "" {
+		return true
+	}
+	return o.scope.Pods.Namespace == "" && o.selector == ""
 }

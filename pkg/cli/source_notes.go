@@ -12,7 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// warnUnreadable says which objects of the input no report can take into account, each cause once.
+// warnUnreadable warns of the input's objects that could not be decoded, once for each cause.
 func warnUnreadable(w io.Writer, s *snapshot.Snapshot) {
 	var causes []string
 	lists := map[string][]string{}
@@ -27,7 +27,7 @@ func warnUnreadable(w io.Writer, s *snapshot.Snapshot) {
 	}
 }
 
-// noteRead says what was read of another tool's dump, what was skipped, and which time is taken as now.
+// noteRead prints what was read from another tool's dump, what was skipped, and which time is used as now.
 func noteRead(w io.Writer, s *snapshot.Snapshot, read dump.Summary, at time.Time) {
 	if read.Layout == "" {
 		return
@@ -67,7 +67,7 @@ func noteRead(w io.Writer, s *snapshot.Snapshot, read dump.Summary, at time.Time
 	}
 }
 
-// countOf tells a list that the input lacks from an empty one.
+// countOf distinguishes a missing list from an empty one.
 func countOf[T any](list func() ([]T, error), what string) string {
 	items, err := list()
 	if err != nil {

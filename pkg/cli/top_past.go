@@ -16,7 +16,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// past shows the table of a time that is over.
+// past prints the table for --since.
 func (o *TopPodsOptions) past(ctx context.Context) error {
 	var gaps []report.Gap
 	totals, window, err := o.readPast(ctx, func(why string) {
@@ -46,7 +46,7 @@ func (o *TopPodsOptions) past(ctx context.Context) error {
 	return errMissing
 }
 
-// readPast is what a bundle has of it, or the sums of what a Prometheus stored.
+// readPast returns the totals of the time range, from the bundle or from Prometheus.
 func (o *TopPodsOptions) readPast(ctx context.Context, incomplete func(why string)) (prometheus.Totals, prometheus.Window, error) {
 	if o.from != "" {
 		s, err := o.open()

@@ -34,7 +34,7 @@ type verifyOptions struct {
 // defaultRolloutTimeout is the default progressDeadlineSeconds of a Deployment.
 const defaultRolloutTimeout = 10 * time.Minute
 
-// NewCmdVerify tells whether a fix worked.
+// NewCmdVerify checks whether a fix worked.
 func NewCmdVerify(streams genericiooptions.IOStreams) *cobra.Command {
 	return newCmdVerify(streams, time.After)
 }
@@ -71,7 +71,7 @@ func newCmdVerify(streams genericiooptions.IOStreams, after func(time.Duration) 
 				return err
 			}
 			err := o.Run(cmd.Context())
-			if ref, ok := o.namesake(err); ok {
+			if ref, ok := o.customKindWithSameName(err); ok {
 				o.watch.Of = ref
 				err = o.Run(cmd.Context())
 			}
@@ -144,7 +144,7 @@ func (o *verifyOptions) subject(cmd *cobra.Command, args []string) (workload.Ref
 	return workload.Ref{Kind: workload.Pod, Name: pods[0]}, nil
 }
 
-// Validate refuses options that cannot be answered.
+// Validate rejects invalid combinations of options.
 func (o *verifyOptions) Validate() error {
 	switch {
 	case o.interval < leastInterval || o.interval > mostInterval:

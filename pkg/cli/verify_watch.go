@@ -18,7 +18,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// watcher reads the subject of verify again and again.
+// watcher polls the subject of verify.
 type watcher struct {
 	*verifyOptions
 	client  *collect.Client
@@ -101,7 +101,7 @@ func (w *watcher) warn(text string) { w.line.above("warning: " + render.Escape(t
 // follow samples until the watch is done or ctx is. Readings that fail are tried again for as long as --timeout.
 func (w *watcher) follow(ctx context.Context) error {
 	var failingSince time.Time
-	var told *diagnose.WatchProgress
+	var lastLogged *diagnose.WatchProgress
 	for {
 		begin := time.Now()
 		s, err := w.readObjects(ctx)
@@ -119,7 +119,7 @@ func (w *watcher) follow(ctx context.Context) error {
 			return fmt.Errorf("the watch of %s ended without an answer (%s): %w", w.watch.Of, w.seen.Progress().Text, err)
 		case err == nil:
 			failingSince = time.Time{}
-			if err := w.take(ctx, s); err != nil {
+			if err := w.observe(ctx, s); err != nil {
 				return err
 			}
 		}
@@ -127,8 +127,8 @@ func (w *watcher) follow(ctx context.Context) error {
 		if dry, _ := w.cluster.access.dry(); p.Done || dry {
 			return nil
 		}
-		if w.line.say(p.Text); !w.line.isTerminal && (told == nil || told.RolledOut != p.RolledOut) {
-			told = &p
+		if w.line.say(p.Text); !w.line.isTerminal && (lastLogged == nil || lastLogged.RolledOut != p.RolledOut) {
+			lastLogged = &p
 			w.tell(w.watch.Of.String() + ": " + p.Text)
 		}
 		select {
@@ -141,14 +141,14 @@ func (w *watcher) follow(ctx context.Context) error {
 
 // pause gives a short watch enough samples for a trend, and catches the start and the end of a rollout.
 func (w *watcher) pause(p diagnose.WatchProgress) time.Duration {
-	const leastSamples, duringRollout = 12, 2 * time.Second
+	const minSamples, duringRollout = 12, 2 * time.Second
 	switch {
 	case p.Hurried:
 		return leastInterval
 	case !p.RolledOut:
 		return min(w.interval, duringRollout)
 	case w.watch.For > 0:
-		return min(w.interval, max(w.watch.For/leastSamples, leastInterval))
+		return min(w.interval, max(w.watch.For/minSamples, leastInterval))
 	}
 	return w.interval
 }
@@ -180,14 +180,15 @@ func (w *watcher) readObjects(ctx context.Context) (s *snapshot.Snapshot, err er
 	return s, err
 }
 
-// take adds a reading of the objects to the watch, and samples the pods that it names.
-func (w *watcher) take(ctx context.Context, s *snapshot.Snapshot) error {
+// observe adds a reading of the objects to the watch, and samples the pods that it names.
+func (w *watcher) observe(ctx context.Context, s *snapshot.Snapshot) error {
 	if err := w.seen.Observe(s); err != nil {
 		return err
 	}
 	w.objects = s
 	p := w.seen.Progress()
-	if dry, _ := w.cluster.access.dry(); dry || len(p.Sample) == 0 || p.Done && w.sampled == 0 {
+	doneWithoutSamples := p.Done && w.sampled == 0
+	if dry, _ := w.cluster.access.dry(); dry || len(p.Sample) == 0 || doneWithoutSamples {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, w.cluster.timeout)
@@ -200,7 +201,7 @@ func (w *watcher) take(ctx context.Context, s *snapshot.Snapshot) error {
 	return nil
 }
 
-// explainPods reads what explain does of the pods that decide.
+// explainPods collects, as explain does, the pods on which the answer depends.
 func (w *watcher) explainPods(ctx context.Context) (*snapshot.Snapshot, error) {
 	want := collect.Request{Watched: &w.watch.Of, Bundle: w.saved != "" || w.holdsBundle()}
 	for _, name := range w.seen.Progress().Explain {

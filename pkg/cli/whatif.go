@@ -253,7 +253,7 @@ func (o *WhatIfOptions) templates() ([]diagnose.Template, error) {
 	}
 	found, err := diagnose.Templates(objects)
 	if err == nil && o.output == formatText {
-		notePassedOver(o.ErrOut, objects, diagnose.HoldsPod)
+		noteSkippedKinds(o.ErrOut, objects, diagnose.HoldsPod)
 		if len(found) > 1 {
 			fmt.Fprintf(o.ErrOut, "note: each of the %d objects is simulated separately, without the others\n", len(found))
 		}

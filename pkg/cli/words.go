@@ -13,15 +13,15 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// typedNames makes TYPE/NAME of TYPE NAME..., for kubectl takes both.
+// typedNames converts TYPE NAME... to TYPE/NAME..., because kubectl accepts both.
 func typedNames(args []string) []string {
-	if len(args) < 2 || resourceKind(args[0]) == "" && !isWorkload(args[0]) && !isNodeClaim(args[0]) {
+	if len(args) < 2 || !isType(args[0]) {
 		return args
 	}
 	var out []string
 	for _, name := range args[1:] {
 		if first, _, ok := strings.Cut(name, "/"); ok && isType(first) {
-			return args // which its reader refuses
+			return args // the caller rejects this mix of forms
 		}
 		out = append(out, args[0]+"/"+name)
 	}
@@ -56,12 +56,12 @@ func cutNamespaces(args []string, namespace *string) ([]string, error) {
 	return out, nil
 }
 
-// bareDryRun lets --dry-run stand alone, as kubectl has it, and be followed by its value, as it was here from the start: a value behind it
-// becomes a part of the same word.
-func bareDryRun(args []string) []string {
+// joinDryRunValue joins "--dry-run VALUE" into "--dry-run=VALUE". The flag needs no value, as in kubectl, but earlier releases accepted a
+// separate one.
+func joinDryRunValue(args []string) []string {
 	const flag = "--dry-run"
 	i := slices.Index(args, flag)
-	if end := slices.Index(args, "--"); i < 0 || i+1 == len(args) || end >= 0 && end < i {
+	if i < 0 || i+1 == len(args) || slices.Contains(args[:i], "--") {
 		return args
 	}
 	completing := args[0] == cobra.ShellCompRequestCmd && i+2 == len(args)
@@ -71,8 +71,8 @@ func bareDryRun(args []string) []string {
 	return slices.Concat(args[:i], []string{flag + "=" + args[i+1]}, args[i+2:])
 }
 
-// insteadOf says what does what kubectl's users expect of a flag that a command does not have.
-var insteadOf = []struct{ command, flags, say string }{
+// missingFlagHints has hints for kubectl flags that a command does not have.
+var missingFlagHints = []struct{ command, flags, hint string }{
 	{"explain", "f filename", "explain reads existing pods: use whatif -f FILE to simulate a manifest, or --from FILE to read the output of kubectl get -o json"},
 	{"explain node", "l selector A all-namespaces field-selector", "explain node takes node names: use top nodes -l or scan --nodes to find them"},
 	{"explain nodepool", "l selector A all-namespaces field-selector", "without a name, all NodePools are explained"},
@@ -80,12 +80,12 @@ var insteadOf = []struct{ command, flags, say string }{
 	{"explain", "w watch", "to watch pods, use top pods --watch"},
 	{"collect", "f filename", "use -o FILE to name the bundle"},
 	{"collect", "A all-namespaces", "node/NAME collects a node and its pods in all namespaces"},
-	{"explain", "since until", pastOfPods},
-	{"top nodes", "since until", pastOfPods},
+	{"explain", "since until", sinceHint},
+	{"top nodes", "since until", sinceHint},
 	{"placement", "l selector", "placement takes node names: use top nodes -l to find them"},
 }
 
-// unknownFlag says what to type instead of a flag that does not exist, or names the one that is most like it.
+// unknownFlag adds a hint or the most similar flag to the error for an unknown flag.
 func unknownFlag(cmd *cobra.Command, err error) error {
 	var unknown *pflag.NotExistError
 	if !errors.As(err, &unknown) {
@@ -93,9 +93,9 @@ func unknownFlag(cmd *cobra.Command, err error) error {
 	}
 	lines, name := []error{err}, unknown.GetSpecifiedName()
 	path := strings.TrimPrefix(cmd.CommandPath(), commandName+" ")
-	for _, i := range insteadOf {
+	for _, i := range missingFlagHints {
 		if (path == i.command || strings.HasPrefix(path, i.command+" ")) && slices.Contains(strings.Fields(i.flags), name) {
-			return errors.Join(err, errors.New(i.say), seeHelp(cmd.CommandPath()))
+			return errors.Join(err, errors.New(i.hint), seeHelp(cmd.CommandPath()))
 		}
 	}
 	var names []string
@@ -110,7 +110,7 @@ func unknownFlag(cmd *cobra.Command, err error) error {
 	return errors.Join(append(lines, seeHelp(cmd.CommandPath()))...)
 }
 
-// unknownCommand has cobra's suggestions on a line of their own.
+// unknownCommand puts cobra's suggestions on a line of their own.
 func unknownCommand(err error) error {
 	text, near, _ := strings.Cut(err.Error(), "\n")
 	if !strings.HasPrefix(text, "unknown command ") {
@@ -133,7 +133,7 @@ func seeHelp(command string) error {
 
 var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
 
-// shellWords are words as they are typed into a shell.
+// shellWords quotes and joins words for a POSIX shell.
 func shellWords(words []string) string {
 	quoted := make([]string, len(words))
 	for i, word := range words {

@@ -13,18 +13,17 @@ import (
 )
 
 const (
-	answerWidth = 80 // where the output is no terminal
-	mostCauses  = 3  // that are told; the others are counted
-	barCells    = 20 // of a bar on a screen of answerWidth, less on a narrow one
-	labelCells  = 10
-	leastText   = 16 // cells that a text beside a picture needs
-	screenLines = 24 // of one with further causes
-	mostLines   = 15 // of an answer with one cause on a screen of answerWidth
+	answerWidth    = 80 // if the output is not a terminal
+	maxCauses      = 3  // that are shown; the others are counted
+	barCells       = 20 // of a bar on a screen of answerWidth, less on a narrow one
+	labelCells     = 10
+	minTextCells   = 16 // cells that a text beside a picture needs
+	screenLines    = 24 // of one with further causes
+	maxAnswerLines = 15 // of an answer with one cause on a screen of answerWidth
 )
 
-// Answer writes what reports say first, for somebody who has one screen: the gravest
-// cause with its figures and its fix, two more by their headlines, and a line for
-// each of: what else is known, what could not be read.
+// Answer writes each report on one screen: the lead cause with its figures and fix, the headlines of two more causes, notes, and missing
+// data.
 func Answer(w io.Writer, reports []report.Report, s Style) error {
 	p := answerPage(s)
 	for i, r := range reports {
@@ -43,14 +42,14 @@ func answerPage(s Style) page {
 	return page{style: s, palette: newPalette(s.Color)}
 }
 
-// answer tells of a report, and names the further pods with its verdict.
+// answer writes a report's answer, and names the other pods that share it.
 func (p *page) answer(r report.Report, others ...report.Metadata) {
 	if r.Answer == nil {
 		p.prose(0, p.palette.strong, kindNoun(r)+" "+qualified(r.Metadata.Namespace, r.Metadata.Name)+": nothing is known")
 		return
 	}
 	text := p.fitted(*r.Answer, r, others)
-	if fix := r.Answer.Fix; fix != nil && fix.YAML != "" && p.style.Width >= answerWidth && p.rows(text) > screenLines {
+	if fix := r.Answer.Fix; hasYAML(fix) && p.style.Width >= answerWidth && p.rows(text) > screenLines {
 		a, short := *r.Answer, *fix
 		short.YAML, short.Summary = "", fix.Summary+" For the YAML, add -o patch."
 		a.Fix = &short
@@ -59,23 +58,36 @@ func (p *page) answer(r report.Report, others ...report.Metadata) {
 	p.out.WriteString(text)
 }
 
+func hasYAML(fix *report.Fix) bool { return fix != nil && fix.YAML != "" }
+
+// lineBudget is how many lines an answer should take at most.
+func lineBudget(a report.Answer, r report.Report) int {
+	hasTable := r.Pool != nil || r.Verification != nil
+	if a.More > 0 || hasTable || hasYAML(a.Fix) {
+		return screenLines
+	}
+	lines := maxAnswerLines
+	if a.Fix == nil {
+		return lines
+	}
+	if a.Fix.Cautions.Has(report.CautionRollout, report.CautionNoUndo) { // so common that it displaces no figure
+		lines += 2
+	}
+	if a.Fix.Verify != "" {
+		lines++
+	}
+	return min(lines, screenLines)
+}
+
 // fitted is an answer without the rows that make it too long for a screen.
 func (p *page) fitted(a report.Answer, r report.Report, others []report.Metadata) string {
-	for causes := mostCauses; ; {
+	for causes := maxCauses; ; {
 		q := page{style: p.style, palette: p.palette}
 		q.answerWith(a, r, others, causes)
-		text, most := q.out.String(), mostLines
-		if a.More > 0 || r.Pool != nil || r.Verification != nil || a.Fix != nil && a.Fix.YAML != "" {
-			most = screenLines
-		}
-		if a.Fix != nil && a.Fix.Cautions.Has(report.CautionRollout, report.CautionNoUndo) { // so common that it displaces no figure
-			most = min(most+2, screenLines)
-		}
-		if a.Fix != nil && a.Fix.Verify != "" {
-			most = min(most+1, screenLines)
-		}
+		text := q.out.String()
 		overflows := p.rows(text) > screenLines
-		fits := p.style.Width < answerWidth || strings.Count(text, "\n") <= most && !overflows
+		withinBudget := strings.Count(text, "\n") <= lineBudget(a, r) && !overflows
+		fits := p.style.Width < answerWidth || withinBudget
 		drop := leastImportant(a.Figures, overflows)
 		// Rows are dropped in this order. The cause, the fix and its warning never are.
 		switch {
@@ -87,7 +99,7 @@ func (p *page) fitted(a report.Answer, r report.Report, others []report.Metadata
 		case a.More > 0 && causes > 1:
 			causes--
 			continue
-		case drop >= 0 && (len(a.Figures) > leastFigures || overflows):
+		case drop >= 0 && (len(a.Figures) > minFigures || overflows):
 			a.Figures = slices.Delete(slices.Clone(a.Figures), drop, drop+1)
 			continue
 		case (r.Pool != nil || overflows) && slices.ContainsFunc(a.Figures, isStrip): // all of them, because half a map misleads
@@ -126,17 +138,23 @@ func (p *page) rows(text string) (rows int) {
 	return rows
 }
 
-// leastFigures stay as long as the answer fits the screen: the measurement and the cause.
-const leastFigures = 2
+// minFigures stay as long as the answer fits the screen: the measurement and the cause.
+const minFigures = 2
 
 // leastImportant is the index of the figure to drop first, or -1. The first figure, essential ones and the rows of a map stay.
 // So do bars that are compared with each other, unless the screen overflows.
 func leastImportant(figures []report.Figure, overflows bool) int {
 	drop := -1
 	for i, f := range figures {
+		if i == 0 || f.Essential() {
+			continue
+		}
 		partOfMap := isStrip(f) && (len(figures) > 2 || isStrip(figures[0]))
-		compared := i > 0 && f.Share != nil && figures[i-1].Share != nil && !overflows
-		if i > 0 && !f.Essential() && !partOfMap && !compared && (drop < 0 || f.Rank() >= figures[drop].Rank()) {
+		comparedBar := f.Share != nil && figures[i-1].Share != nil
+		if partOfMap || (comparedBar && !overflows) {
+			continue
+		}
+		if drop < 0 || f.Rank() >= figures[drop].Rank() {
 			drop = i
 		}
 	}
@@ -168,10 +186,12 @@ func (p *page) answerWith(a report.Answer, r report.Report, others []report.Meta
 	if a.Fix != nil && a.Fix.Verify != "" && a.More == 0 { // it displaces nothing
 		lines--
 	}
-	if context := p.also(r); context != "" && (a.More > 0 && p.rows(whole)+2 <= screenLines || lines < mostLines) { // it can take two lines
+	contextFits := lines < maxAnswerLines || (a.More > 0 && p.rows(whole)+2 <= screenLines) // it can take two lines
+	if context := p.also(r); context != "" && contextFits {
 		notes = append(notes, context)
 	}
-	if listed || a.More > 0 || a.Fix != nil || len(FiguresOf(a)) > 0 {
+	hasBody := listed || a.Fix != nil || len(FiguresOf(a)) > 0
+	if hasBody || a.More > 0 {
 		p.blank()
 	}
 	p.footer(a, notes, left)
@@ -193,8 +213,8 @@ func leadSeverity(r report.Report) report.Severity {
 	return r.Findings[r.LeadIndex()].Severity
 }
 
-// headline is one line where it fits. Where it does not, the headline follows on lines
-// of its own, and so does a name that is too long to stand behind the state.
+// headline writes the title, subject and headline on one line if they fit. Otherwise the headline, and a long subject, get lines of their
+// own.
 func (p *page) headline(title, subject, headline string, severity report.Severity) {
 	word := Escape(title)
 	rest := Escape(subject)
@@ -220,9 +240,8 @@ func (p *page) headline(title, subject, headline string, severity report.Severit
 	p.prose(2, p.palette.strong, headline)
 }
 
-// figures stand below each other: a name, a bar or marks, and what they say. A text that
-// has no room beside its picture follows below it. Marks that are wider than the screen
-// are left out, for half a map or half a day would mislead.
+// figures writes one row per figure: its name, a bar or marks, and its text, which moves below the picture if it does not fit. Marks wider
+// than the screen are omitted, because half a map or half a day would mislead.
 func (p *page) figures(figures []report.Figure) {
 	label := labelCells
 	widest := 0
@@ -251,7 +270,7 @@ func (p *page) figure(label, widest int, name, picture, text string) {
 		return
 	}
 	beside := head + pad(picture, widest+gap, false)
-	if room := p.style.Width - 2 - lipgloss.Width(beside); p.style.Width <= 0 || room >= min(leastText, lipgloss.Width(text)) {
+	if room := p.style.Width - 2 - lipgloss.Width(beside); p.style.Width <= 0 || room >= min(minTextCells, lipgloss.Width(text)) {
 		p.hanging(beside, text)
 		return
 	}
@@ -259,10 +278,10 @@ func (p *page) figure(label, widest int, name, picture, text string) {
 	p.hanging(strings.Repeat(" ", labelCells), text)
 }
 
-// hanging writes text behind a lead, wrapped; its further lines begin below the first.
+// hanging writes lead and then text, wrapped with a hanging indent.
 func (p *page) hanging(lead, text string) {
 	width := lipgloss.Width(lead)
-	lines := wrap(text, max(leastText, p.style.Width-2-width))
+	lines := wrap(text, max(minTextCells, p.style.Width-2-width))
 	if len(lines) == 0 {
 		lines = []string{""}
 	}
@@ -289,7 +308,7 @@ func (p *page) blocks(text string) string {
 	return strings.ReplaceAll(text, "#", "█")
 }
 
-// bar fills cells in proportion; a share above nothing has one at least.
+// bar fills cells in proportion to share, and at least one if share is above zero.
 func bar(share float64, cells int, unicode bool) string {
 	if math.IsNaN(share) {
 		share = 0
@@ -344,8 +363,7 @@ func (s Style) ellipsis() string {
 	return "..."
 }
 
-// SelectionAnswer writes one answer for all pods of a selection that share a verdict,
-// with how many of how many they are.
+// SelectionAnswer writes one answer for each group of pods with the same verdict, and counts the pods.
 func SelectionAnswer(w io.Writer, list report.List, s Style) error {
 	p := answerPage(s)
 	sel := list.Selection
@@ -371,8 +389,8 @@ func SelectionAnswer(w io.Writer, list report.List, s Style) error {
 		p.blank()
 		p.prose(0, p.palette.faint, of)
 	}
-	told := slices.ContainsFunc(list.Items, func(r report.Report) bool { return r.Answer != nil && r.Answer.Code == report.PodNotCreated })
-	if sel.Refused != "" && !told {
+	alreadyShown := slices.ContainsFunc(list.Items, func(r report.Report) bool { return r.Answer != nil && r.Answer.Code == report.PodNotCreated })
+	if sel.Refused != "" && !alreadyShown {
 		p.blank()
 		p.prose(0, p.palette.plain, "New pods are rejected: "+sel.Refused)
 	}

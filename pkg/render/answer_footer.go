@@ -31,10 +31,13 @@ func (p *page) footer(a report.Answer, notes []string, left int) {
 
 // uncheckedFix is the check of a fix that could have been checked and was not, or nil.
 func uncheckedFix(a report.Answer) *report.Check {
-	if a.Fix == nil || a.Fix.Check == nil || a.Fix.Check.Outcome != report.NotChecked || a.Fix.Check.Reason == report.NotSimulated {
+	if a.Fix == nil || a.Fix.Check == nil {
 		return nil
 	}
-	return a.Fix.Check
+	if c := a.Fix.Check; c.Outcome == report.NotChecked && c.Reason != report.NotSimulated {
+		return c
+	}
+	return nil
 }
 
 // list writes texts below one label, each from a new line.
@@ -46,7 +49,7 @@ func (p *page) list(label string, texts []string) {
 	p.lines(2, label, labelCells, p.palette.plain, lines)
 }
 
-// EvidenceText says how sure an answer is and what it rests on. One that says only that checks could not run has no confidence to show.
+// EvidenceText returns an answer's confidence and sources. An answer that only reports missing data has no confidence.
 func EvidenceText(a report.Answer) string {
 	sources := strings.TrimSpace(a.Proof)
 	unchecked := a.State == report.EvidenceMissing.State() && (a.Code == "" || a.Code.Role() == report.RoleUnknown)
@@ -97,7 +100,7 @@ func withTwoSources(a report.Answer) report.Answer {
 
 // proof is the last line of an answer: its evidence, and the code for explain finding.
 func (p *page) proof(a report.Answer) {
-	width := max(leastText, p.style.Width-2-labelCells)
+	width := max(minTextCells, p.style.Width-2-labelCells)
 	if short := withTwoSources(a); !sharesLine(a, width) && sharesLine(short, width) {
 		a = short
 	}

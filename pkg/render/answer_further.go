@@ -57,7 +57,7 @@ func alsoAffected(a report.Answer, r report.Report, others []report.Metadata, s 
 	return notes
 }
 
-// shortSubject leaves out what the report is about, where the headline then has a line.
+// shortSubject omits the report's own subject if the headline then fits on one line.
 func (p *page) shortSubject(f report.Finding, r report.Report) string {
 	ofPool := r.Kind == report.BudgetReport && f.Subject.Kind == "NodePool" && f.Subject.Name == r.Metadata.Name
 	if subject := findingSubject(f.Subject, r); subject != kindNoun(r) && !ofPool {
@@ -69,7 +69,7 @@ func (p *page) shortSubject(f report.Finding, r report.Report) string {
 	return asKind(f.Subject.Kind, lower(f.Subject.Kind)+" "+qualified(f.Subject.Namespace, f.Subject.Name))
 }
 
-// asKind writes the kinds of Karpenter as they are, as the first line of an answer does.
+// asKind restores the capitalization of NodePool and NodeClaim, as in the first line of an answer.
 func asKind(kind, subject string) string {
 	if rest, ok := strings.CutPrefix(subject, lower(kind)); ok && (kind == "NodePool" || kind == "NodeClaim") {
 		return kind + rest
@@ -79,15 +79,15 @@ func asKind(kind, subject string) string {
 
 // otherContainers is a note that names the first few containers and the last, if there are any.
 func otherContainers(containers []string, s Style) []string {
-	const most = 4
+	const maxNamed = 4
 	if len(containers) == 0 {
 		return nil
 	}
 	text := "container " + containers[0]
 	if len(containers) > 1 {
-		text = countOf(len(containers), "container") + ": " + strings.Join(containers[:min(len(containers), most)], ", ")
+		text = countOf(len(containers), "container") + ": " + strings.Join(containers[:min(len(containers), maxNamed)], ", ")
 	}
-	if len(containers) > most {
+	if len(containers) > maxNamed {
 		text += " " + s.ellipsis() + " " + containers[len(containers)-1]
 	}
 	return []string{"Also affects " + text}
@@ -101,8 +101,8 @@ func headlineOf(f report.Finding) string {
 	return entry.Title
 }
 
-// also is a line of context: the headlines that fit on it, or the first one wrapped. Each
-// is about what the report is about, or names what it is about.
+// also returns a line of context: the headlines of the info findings that fit on it, or the first one wrapped. A headline about another
+// object starts with its name.
 func (p *page) also(r report.Report) (text string) {
 	if len(r.Findings) == 0 {
 		return ""
@@ -110,20 +110,25 @@ func (p *page) also(r report.Report) (text string) {
 	lead := r.LeadIndex()
 	about := r.Findings[lead].Subject
 	for i, f := range r.Findings {
-		if i == lead || f.Severity != report.Info || f.Code == report.EvidenceMissing || f.Headline == "" || f.Repeats {
+		if i == lead || f.Repeats || !isContext(f) {
 			continue
 		}
-		says := f.Headline
+		item := f.Headline
 		if s := f.Subject; s.Name != r.Metadata.Name && lower(s.Kind) != kindNoun(r) && s.Name != about.Name {
-			says = asKind(s.Kind, findingSubject(s, r)) + ": " + says
+			item = asKind(s.Kind, findingSubject(s, r)) + ": " + item
 		} else if about.Container != "" && s.Container != "" && s.Container != about.Container {
-			says = s.Container + ": " + strings.TrimPrefix(says, s.Container+" ")
+			item = s.Container + ": " + strings.TrimPrefix(item, s.Container+" ")
 		}
-		if more := text + "; " + says; text == "" {
-			text = says
+		if more := text + "; " + item; text == "" {
+			text = item
 		} else if 2+labelCells+lipgloss.Width(Escape(more)) <= p.style.Width {
 			text = more
 		}
 	}
 	return text
+}
+
+// isContext reports whether a finding is background information that has a headline. The footer shows missing data.
+func isContext(f report.Finding) bool {
+	return f.Severity == report.Info && f.Code != report.EvidenceMissing && f.Headline != ""
 }

@@ -193,7 +193,7 @@ func TestLeastFiguresGiveWay(t *testing.T) {
 	r.Answer.Figures = []report.Figure{{Name: "why", Text: "first"}, {Name: "rule", Text: "second"}, row, {Name: "when", Text: "third"}}
 	r.Answer.Fix.Command = strings.Repeat("kubectl |\n", 4) + "kubectl"
 	text := answerText(t, r, Style{Width: 80})
-	if lines := strings.Count(text, "\n"); lines > mostLines || strings.Contains(text, "third") || !strings.Contains(text, "first") || !strings.Contains(text, "aa ..") {
+	if lines := strings.Count(text, "\n"); lines > maxAnswerLines || strings.Contains(text, "third") || !strings.Contains(text, "first") || !strings.Contains(text, "aa ..") {
 		t.Errorf("%d lines:\n%s", lines, text)
 	}
 }

@@ -23,7 +23,8 @@ func BudgetAnswer(w io.Writer, reports []report.Report, calendar bool, s Style) 
 		q := answerPage(s)
 		q.answer(r)
 		// The answer's strip repeats the calendar, and gives way to the table on a full screen.
-		if full := strings.Count(p.out.String()+q.out.String(), "\n") > screenLines; r.Answer != nil && (calendar || full && len(reports) == 1) {
+		overflows := len(reports) == 1 && strings.Count(p.out.String()+q.out.String(), "\n") > screenLines
+		if r.Answer != nil && (calendar || overflows) {
 			q = answerPage(s)
 			a := withoutStrips(*r.Answer)
 			r.Answer = &a

@@ -9,20 +9,20 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// mostPoolCauses is how many causes the answer about a NodePool lists.
-const mostPoolCauses = 4
+// maxPoolCauses is how many causes the answer about a NodePool lists.
+const maxPoolCauses = 4
 
 // poolCauses lists why the nodes of a NodePool stay, where the headline does not say it all. It reports whether it wrote anything.
 func (p *page) poolCauses(r report.Report) bool {
-	if r.Pool == nil || len(r.Pool.Causes) == 0 || len(r.Pool.Causes) == 1 && r.Findings[r.LeadIndex()].Subject.Kind == "NodePool" && r.Pool.Causes[0].Code == r.Answer.Code {
+	if r.Pool == nil || len(r.Pool.Causes) == 0 || headlineHasOnlyCause(r) {
 		return false
 	}
 	const width = len("NODES")
 	p.blank()
 	p.line(2, p.palette.strong, "NODES  KEPT BY")
 	causes := r.Pool.Causes
-	if len(causes) > mostPoolCauses {
-		causes = causes[:mostPoolCauses-1]
+	if len(causes) > maxPoolCauses {
+		causes = causes[:maxPoolCauses-1]
 	}
 	for _, c := range causes {
 		p.hanging(pad(strconv.Itoa(c.Nodes), width, true)+"  ", Escape(c.Summary))
@@ -31,6 +31,11 @@ func (p *page) poolCauses(r report.Report) bool {
 		p.hanging(strings.Repeat(" ", width+2), countOf(more, "more cause")+": add -o wide")
 	}
 	return true
+}
+
+// headlineHasOnlyCause reports whether the pool has a single cause, which the answer already states for the whole NodePool.
+func headlineHasOnlyCause(r report.Report) bool {
+	return len(r.Pool.Causes) == 1 && r.Findings[r.LeadIndex()].Subject.Kind == "NodePool" && r.Pool.Causes[0].Code == r.Answer.Code
 }
 
 func (p *page) nextPlan(r report.Report) {

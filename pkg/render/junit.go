@@ -10,9 +10,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// JUnit writes reports as the results of tests, which CI systems show: a suite for each subject, a test for each thing that was found
-// or asked of a node. One fails where the kubelet would refuse the pod, or where there is a problem to fix.
-// One is skipped where a check could not run.
+// JUnit writes reports as test results for CI systems: a suite for each subject, and a test for each finding or simulated node. A test fails
+// if the kubelet would reject the pod or there is a problem to fix, and is skipped if a check could not run.
 func JUnit(w io.Writer, reports []report.Report) error {
 	var b strings.Builder
 	b.WriteString(`<?xml version="1.0" encoding="UTF-8"?>` + "\n<testsuites name=\"kubectl noderes\">\n")
@@ -81,7 +80,7 @@ func testsOf(r report.Report) []testCase {
 		}
 		subject := qualified(f.Subject.Namespace, f.Subject.Name)
 		if r.Scan != nil {
-			subject = whoOf(r.Scan.Rows[i])
+			subject = rowSubject(r.Scan.Rows[i])
 		}
 		t := testCase{name: string(f.Code) + " " + subject, kind: string(f.Severity), failure: f.Heading() + ": " + headlineOf(f), text: f.Summary + fixText(r, i)}
 		out = append(out, t)
@@ -118,8 +117,9 @@ func fixText(r report.Report, i int) string {
 	lines := func(summary, caution, command string) string {
 		return "\n" + summary + warning("\n", caution) + "\n" + command
 	}
+	hasOwnAnswer := f.Lead || r.Scan != nil
 	switch {
-	case a != nil && a.Fix != nil && (f.Lead || r.Scan != nil):
+	case hasOwnAnswer && a != nil && a.Fix != nil:
 		return lines(a.Fix.Summary, a.Fix.Caution, a.Fix.Command)
 	case len(f.Remedies) > 0:
 		return lines(f.Remedies[0].Summary, f.Remedies[0].Caution, f.Remedies[0].Command)
@@ -135,7 +135,7 @@ func warning(separator, text string) string {
 	return separator + "Warning: " + text
 }
 
-// xmlText is text that XML takes: it has no characters that may not stand in it even escaped.
+// xmlText escapes text, and replaces the characters that XML forbids even when escaped.
 func xmlText(text string) string {
 	var lines []string
 	for line := range strings.SplitSeq(strings.TrimSpace(text), "\n") {

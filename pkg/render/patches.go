@@ -92,8 +92,9 @@ func leadingRemedies(r report.Report) []report.Remedy {
 	var out []report.Remedy
 	for _, f := range r.Findings {
 		i := slices.IndexFunc(f.Remedies, func(r report.Remedy) bool { return len(editsOf(r)) > 0 })
+		optional := f.Plays() == report.RoleHealthy && r.Verification == nil // a lower limit is an option, not a fix
 		switch {
-		case i < 0 || f.Consequence || f.Plays() == report.RoleHealthy && r.Verification == nil: // a lower limit is an option, not a fix
+		case i < 0 || f.Consequence || optional:
 		case f.Lead:
 			out = slices.Insert(out, 0, f.Remedies[i])
 		default:
@@ -103,22 +104,22 @@ func leadingRemedies(r report.Report) []report.Remedy {
 	return out
 }
 
-// join adds the fields that are not there yet, and says whether there were any. Items of a list that have a name are one by it.
+// join adds the fields that into lacks, and reports whether there were any. List items are matched by name.
 func join(into, more map[string]any) (changed bool) {
 	for key, value := range more {
-		there, known := into[key]
+		existing, known := into[key]
 		if !known {
 			into[key], changed = value, true
 			continue
 		}
 		switch value := value.(type) {
 		case map[string]any:
-			if there, ok := there.(map[string]any); ok {
-				changed = join(there, value) || changed
+			if existing, ok := existing.(map[string]any); ok {
+				changed = join(existing, value) || changed
 			}
 		case []any:
-			if there, ok := there.([]any); ok {
-				joined, more := joinNamed(there, value)
+			if existing, ok := existing.([]any); ok {
+				joined, more := joinNamed(existing, value)
 				into[key], changed = joined, more || changed
 			}
 		}
@@ -134,10 +135,10 @@ func joinNamed(into, more []any) (joined []any, changed bool) {
 			continue
 		}
 		found := false
-		for _, there := range into {
-			if there, ok := there.(map[string]any); ok && there["name"] == name {
+		for _, existing := range into {
+			if existing, ok := existing.(map[string]any); ok && existing["name"] == name {
 				found = true
-				changed = join(there, fields) || changed
+				changed = join(existing, fields) || changed
 			}
 		}
 		if !found {

@@ -19,15 +19,15 @@ func Plan(w io.Writer, r report.Report, s Style, wide bool) error {
 	}
 	var p *page
 	for _, room := range planRooms {
-		if p = planScreen(r, s, room); strings.Count(p.out.String(), "\n") <= mostPlanLines {
+		if p = planScreen(r, s, room); strings.Count(p.out.String(), "\n") <= maxPlanLines {
 			break
 		}
 	}
 	return p.flush(w)
 }
 
-// mostPlanLines leave a line of a screen for the prompt.
-const mostPlanLines = 23
+// maxPlanLines leave a line of a screen for the prompt.
+const maxPlanLines = 23
 
 // planRoom is how much a screen shows: the changes of a step, the idle workloads, and the warnings of a kind.
 type planRoom struct {
@@ -172,7 +172,7 @@ func planHeadline(plan *report.Plan) string {
 		return fmt.Sprintf("%d steps save %s and leave %s.", len(plan.Steps), amount, after)
 	case share > 0:
 		return fmt.Sprintf("The change saves %s and leaves %s.", amount, after)
-	case share < 0 || plan.Saves.CPUs < 0 && plan.SavesShare == nil:
+	case share < 0, plan.SavesShare == nil && plan.Saves.CPUs < 0:
 		return fmt.Sprintf("The change adds %s and leads to %s.", amount, after)
 	}
 	return fmt.Sprintf("The change saves nothing and leaves %s.", after)
@@ -230,9 +230,9 @@ func planPools(plan *report.Plan) table {
 var planRisks = map[report.Risk]string{report.PodsMove: "pods move", report.ClusterSetting: "all pools", report.LowerRequests: "requests",
 	report.WeakerPDB: "weaker PDB", report.Downtime: "downtime", report.Protection: "evictions", report.Interruptions: "spot"}
 
-// planSteps moves the action of a change to a line of its own where the table would be wider than width. A step has up to most
-// changes.
-func planSteps(plan *report.Plan, width, most int) table {
+// planSteps moves the action of a change to a line of its own where the table would be wider than width. A step shows up to
+// maxChanges changes.
+func planSteps(plan *report.Plan, width, maxChanges int) table {
 	const others = len("STEP  ") + len("  NODES  SAVES/MO  weaker PDB")
 	saves := "SAVES/MO"
 	if plan.Now.HourlyCost == nil && plan.Now.PricedCost == nil {
@@ -246,8 +246,8 @@ func planSteps(plan *report.Plan, width, most int) table {
 		}
 		var lines []string
 		changes := step.Changes
-		if len(changes) > most {
-			changes = append(slices.Clip(changes[:most-1]), fmt.Sprintf("%d more (-o wide)", len(changes)-most+1))
+		if len(changes) > maxChanges {
+			changes = append(slices.Clip(changes[:maxChanges-1]), fmt.Sprintf("%d more (-o wide)", len(changes)-maxChanges+1))
 		}
 		for j, text := range changes {
 			if text = Escape(text); j > 0 {
@@ -278,9 +278,9 @@ func planKept(plan *report.Plan) table {
 }
 
 func planSome(names []string) string {
-	const most = 3
-	if len(names) > most {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
+	const maxNamed = 3
+	if len(names) > maxNamed {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:maxNamed], ", "), len(names)-maxNamed)
 	}
 	return strings.Join(names, ", ")
 }

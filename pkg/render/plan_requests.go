@@ -63,19 +63,19 @@ func planUsage(r *report.PlanRequests, wide bool) (lines []string) {
 	return []string{text}
 }
 
-// planIdle lists up to most workloads, and what the plan does with each. Those that a step lowers are dropped last.
-func planIdle(plan *report.Plan, most int, wide bool) table {
+// planIdle lists up to limit workloads, and what the plan does with each. Those that a step lowers are dropped last.
+func planIdle(plan *report.Plan, limit int, wide bool) table {
 	t := table{gap: 2, columns: []column{{head: "MOST IDLE"}, {head: "CPUS USED", figure: true}, {head: "MEMORY USED", figure: true}, {head: "CHANGE, OR WHY NOT"}}}
 	if plan.Requests == nil {
 		return t
 	}
 	all := slices.Clone(plan.Requests.Workloads)
-	for i := len(all) - 1; i > 0 && len(all) > most; i-- {
+	for i := len(all) - 1; i > 0 && len(all) > limit; i-- {
 		if all[i].Step == 0 {
 			all = slices.Delete(all, i, i+1)
 		}
 	}
-	for _, w := range all[:min(len(all), most)] {
+	for _, w := range all[:min(len(all), limit)] {
 		name := w.Namespace + "/" + w.Name
 		outcome := planOutcome(plan, w, wide)
 		if wide {
@@ -88,13 +88,13 @@ func planIdle(plan *report.Plan, most int, wide bool) table {
 
 // narrowed shortens the names in the first column until the table fits, as far as they stay readable.
 func (t table) narrowed(width int) table {
-	const least = 16
+	const minNameWidth = 16
 	widths := t.widths()
 	room := width
 	for _, w := range widths[1:] {
 		room -= w + t.gap
 	}
-	room = max(room, least)
+	room = max(room, minNameWidth)
 	for _, row := range t.rows {
 		if name := []rune(row[0]); width > 0 && len(name) > room {
 			row[0] = string(name[:room/3]) + "..." + string(name[len(name)-(room-room/3-3):])

@@ -9,8 +9,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// planWarnings are one line for each kind of caution, with up to most texts. Those of files each have a line of their own.
-func planWarnings(r report.Report, most int) []string {
+// planWarnings returns one line for each kind of caution, with up to limit texts. With -f, each caution has a line of its own.
+func planWarnings(r report.Report, limit int) []string {
 	lines := planApplied(r)
 	if r.Plan.Applied != nil {
 		for _, step := range r.Plan.Steps {
@@ -19,7 +19,7 @@ func planWarnings(r report.Report, most int) []string {
 		return lines
 	}
 	for _, kind := range report.CautionKinds() {
-		if line := planWarning(r.Plan.Steps, kind, most); line != "" {
+		if line := planWarning(r.Plan.Steps, kind, limit); line != "" {
 			lines = append(lines, line)
 		}
 	}
@@ -27,7 +27,7 @@ func planWarnings(r report.Report, most int) []string {
 }
 
 // planWarning gives each text once, behind the steps that have it.
-func planWarning(steps []report.PlanStep, kind report.CautionKind, most int) string {
+func planWarning(steps []report.PlanStep, kind report.CautionKind, limit int) string {
 	var cautions report.Cautions
 	var parts []string
 	numbers := map[report.Caution][]string{}
@@ -42,14 +42,14 @@ func planWarning(steps []report.PlanStep, kind report.CautionKind, most int) str
 			numbers[c] = append(numbers[c], strconv.Itoa(i+1))
 		}
 	}
-	for i, c := range cautions[:min(len(cautions), most)] {
+	for i, c := range cautions[:min(len(cautions), limit)] {
 		if of := numbers[c]; i == 0 || !slices.Equal(of, numbers[cautions[i-1]]) {
 			parts = append(parts, map[bool]string{false: "Step ", true: "Steps "}[len(of) > 1]+strings.Join(of, ", ")+":")
 		}
 		parts = append(parts, c.Text)
 	}
-	if len(cautions) > most {
-		parts = append(parts, fmt.Sprintf("And %d more (-o wide).", len(cautions)-most))
+	if len(cautions) > limit {
+		parts = append(parts, fmt.Sprintf("And %d more (-o wide).", len(cautions)-limit))
 	}
 	return strings.Join(parts, " ")
 }

@@ -40,7 +40,7 @@ func (p *page) scanSummary(s report.Scan) {
 	}
 }
 
-// Unmeasured says of how many pods the status alone was looked at, "" where these can all be among those that are told of.
+// Unmeasured returns a warning that counts the pods of which only the status was checked. It is "" if the rows could cover all of them.
 func Unmeasured(s report.Scan) string {
 	if s.Pods.Total-s.Pods.Measured <= s.Pods.Hurt {
 		return ""
@@ -52,7 +52,7 @@ func Unmeasured(s report.Scan) string {
 	return fmt.Sprintf("Only the status was read for %s, not CPU throttling or memory usage.", unmeasured)
 }
 
-// Scanned says what was looked at, and how much of it is hurt.
+// Scanned returns the summary line: how many problems affect how many of the scanned pods and nodes.
 func Scanned(s report.Scan) string {
 	var of []string
 	for _, c := range []struct {
@@ -100,16 +100,16 @@ func Scanned(s report.Scan) string {
 	return what
 }
 
-// hurts counts pods, or nodes where no pod is hurt.
-func hurts(row report.ScanRow) string {
+// affectedCount counts the affected pods, or the nodes if no pod is affected.
+func affectedCount(row report.ScanRow) string {
 	if row.Pods > 0 {
 		return countOf(row.Pods, "pod")
 	}
 	return countOf(row.Nodes, "node")
 }
 
-// whoOf is what has to be mended, and how many others the cause hurts.
-func whoOf(row report.ScanRow) string {
+// rowSubject names the object to fix, and counts the others that the cause affects.
+func rowSubject(row report.ScanRow) string {
 	s := row.Subject
 	name := qualified(s.Namespace, s.Name)
 	switch {
@@ -123,7 +123,7 @@ func whoOf(row report.ScanRow) string {
 	return name
 }
 
-// age is how long ago something was, as kubectl tells it.
+// age formats the time since at, as kubectl does.
 func age(now, at time.Time) string {
 	if at.IsZero() || now.Before(at) {
 		return none
@@ -131,16 +131,16 @@ func age(now, at time.Time) string {
 	return duration.HumanDuration(now.Sub(at))
 }
 
-// scanRow writes a row in full: what happened, its figures and its fix, whom it hurts.
+// scanRow writes a row in full: its headline, figures, affected objects and fix.
 func (p *page) scanRow(r report.Report, i int) {
 	row, a := r.Scan.Rows[i], r.Scan.Rows[i].Answer
-	p.headline(a.Heading(), cmp.Or(a.Subject, whoOf(row)), a.Headline, row.Severity)
+	p.headline(a.Heading(), cmp.Or(a.Subject, rowSubject(row)), a.Headline, row.Severity)
 	if len(a.Figures) > 0 {
 		p.blank()
 		p.figures(a.Figures)
 	}
 	p.blank()
-	p.labelled(2, "Affects", labelCells, p.palette.plain, whom(row, r.ObservedAt.Time))
+	p.labelled(2, "Affects", labelCells, p.palette.plain, affectedText(row, r.ObservedAt.Time))
 	if row.Owner != "" && row.Owner != row.Subject.Namespace {
 		p.labelled(2, "Owner", labelCells, p.palette.plain, row.Owner)
 	}
@@ -152,9 +152,9 @@ func (p *page) scanRow(r report.Report, i int) {
 	p.footer(*a, nil, 0)
 }
 
-// whom says how many pods or nodes a row hurts, for how long, and of which workloads.
-func whom(row report.ScanRow, now time.Time) string {
-	text := hurts(row)
+// affectedText describes how many pods or nodes a row affects, for how long, and in which workloads.
+func affectedText(row report.ScanRow, now time.Time) string {
+	text := affectedCount(row)
 	if row.Down > 0 && row.Down < row.Pods {
 		text += fmt.Sprintf(", %d unavailable", row.Down)
 	} else if row.Down > 0 {
@@ -173,7 +173,7 @@ func whom(row report.ScanRow, now time.Time) string {
 	return text
 }
 
-// ScanLine is a row of a scan as a person reads it. Whom says more than Hurts.
+// ScanLine is a row of a scan as text. Hurts is the count of affected objects, and Whom the long form of it.
 type ScanLine struct{ Hurts, Since, State, Who, Fix, Whom string }
 
 // Scan are the rows of a scan.
@@ -184,12 +184,12 @@ func (v View) Scan() []ScanLine {
 	var out []ScanLine
 	for _, row := range v.r.Scan.Rows {
 		now := v.r.ObservedAt.Time
-		out = append(out, ScanLine{hurts(row), age(now, row.Since.Time), scanReason(row), whoOf(row), row.Fix, whom(row, now)})
+		out = append(out, ScanLine{affectedCount(row), age(now, row.Since.Time), scanReason(row), rowSubject(row), row.Fix, affectedText(row, now)})
 	}
 	return out
 }
 
-// ScanNames writes what each row is about, and all that it hurts, as kubectl does with -o name, each once.
+// ScanNames writes each row's subject and affected workloads once, as kubectl does with -o name.
 func ScanNames(w io.Writer, r report.Report) error {
 	seen := map[string]bool{}
 	for _, row := range r.Scan.Rows {

@@ -16,7 +16,7 @@ func ScanMarkdown(w io.Writer, r report.Report) error {
 	}
 	for _, row := range r.Scan.Rows {
 		b.WriteString("|")
-		for _, cell := range []string{whoOf(row), hurts(row), scanReason(row), age(r.ObservedAt.Time, row.Since.Time), row.Fix} {
+		for _, cell := range []string{rowSubject(row), affectedCount(row), scanReason(row), age(r.ObservedAt.Time, row.Since.Time), row.Fix} {
 			b.WriteString(" " + markdownText(cell) + " |")
 		}
 		b.WriteString("\n")

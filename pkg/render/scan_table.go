@@ -13,8 +13,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// mostRows is how many rows of a scan fill a screen; -o wide has the others.
-const mostRows = 18
+// maxScanRows is how many rows of a scan fill a screen; -o wide has the others.
+const maxScanRows = 18
 
 // ScanOptions are how the table of a scan looks.
 type ScanOptions struct {
@@ -38,8 +38,8 @@ func ScanTable(w io.Writer, r report.Report, o ScanOptions, s Style) error {
 		return cmp.Or(p.flush(w), summary.flush(o.Summary))
 	}
 	left := 0
-	if s.Width > 0 && len(t.rows) > mostRows {
-		t.rows, left = t.rows[:mostRows], len(t.rows)-mostRows
+	if s.Width > 0 && len(t.rows) > maxScanRows {
+		t.rows, left = t.rows[:maxScanRows], len(t.rows)-maxScanRows
 	}
 	if len(t.rows) > 0 {
 		p.folded(t, s.Width)

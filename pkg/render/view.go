@@ -10,8 +10,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// View is a report in the words and units of `-o wide`, for what lays it out otherwise.
-// All of its text is escaped.
+// View provides a report's text and tables as in `-o wide`, for other layouts such as HTML. All of its text is escaped.
 type View struct {
 	r     report.Report
 	paths paths
@@ -27,8 +26,7 @@ func ViewOf(r report.Report) View {
 	return v
 }
 
-// Table is one of the tables of facts. The first Keys columns name a row, and those
-// that are Figures stand at the right.
+// Table is a table of facts. The first Keys columns identify a row, and Figures marks the right-aligned columns.
 type Table struct {
 	Title, Remark string
 	Heads         []string
@@ -99,7 +97,7 @@ func (v View) Budgets() []Table { return exported(budgets(v.r.Budgets)) }
 // Consolidation are the tables of the nodes of a NodePool, and of why they stay.
 func (v View) Consolidation() []Table { return exported(consolidation(v.r)) }
 
-// Places are those that the containers of a pod would get on a node.
+// Places is the table of the CPUs and NUMA nodes that a pod's containers would get on a node.
 func (v View) Places(w report.WhatIf) []Table { return exported([]table{whatIfPlaces(w.Containers)}) }
 
 // Mark is what stands for a CPU in a map of the node.
@@ -152,8 +150,7 @@ func (v View) Name() string {
 	return kindNoun(v.r) + " " + qualified(v.r.Metadata.Namespace, v.r.Metadata.Name)
 }
 
-// Further are the findings beside the first that an answer tells by their headlines, the
-// gravest first, each cause once.
+// Further returns the other critical and warning findings, most severe first and each cause once.
 func (v View) Further() []report.Finding {
 	var out []report.Finding
 	lead := v.r.LeadIndex()
@@ -168,7 +165,7 @@ func (v View) Further() []report.Finding {
 // HeadlineOf is the shortest form of a finding, without what happened and to whom.
 func HeadlineOf(f report.Finding) string { return headlineOf(f) }
 
-// Capacity tells how many nodes a NodePool has, and what it needs them for.
+// Capacity returns a NodePool's current size, and the lower bounds on it.
 func Capacity(pool report.NodePoolCapacity) (has string, needs []string) {
 	for _, f := range pool.Floors {
 		needs = append(needs, floorText(f))
@@ -187,7 +184,7 @@ func floorText(f report.NodeFloor) string {
 // Bytes writes a size in the unit that people use.
 func Bytes(n uint64) string { return byteSize(n) }
 
-// MemoryUse says what a cgroup holds of its limit.
+// MemoryUse describes a cgroup's memory usage and limit.
 func MemoryUse(m report.MemoryFacts) string {
 	text := "memory limit " + limit(m.Max, byteSize)
 	switch {
@@ -206,7 +203,7 @@ func MemoryUse(m report.MemoryFacts) string {
 	return text
 }
 
-// CPUUse says what CPU time a cgroup may have, and how often that was too little.
+// CPUUse describes a cgroup's CPU limit and throttling.
 func CPUUse(c report.CPUFacts) string {
 	text := "no CPU limit"
 	if !unlimited(c.Quota) {

@@ -2,9 +2,8 @@ package report
 
 import "github.com/noderes/kubectl-noderes/pkg/change"
 
-// Answer is what somebody on call needs first: what happened to whom, the few
-// figures that decide, and what to do. It is made of the gravest finding, and short
-// enough for a program to take whole.
+// Answer is the summary that an on-call engineer reads first: the problem, its subject, the key figures and the fix. It is built from the
+// lead finding.
 type Answer struct {
 	// State is what happened in a word or two, such as "OOM-killed".
 	State string `json:"state"`
@@ -12,8 +11,7 @@ type Answer struct {
 	Title string `json:"title,omitempty"`
 	// Status is what kubectl shows of the subject beside the title.
 	Status string `json:"status,omitempty"`
-	// Subject is whom it happened to, Headline the rest of the sentence with the
-	// number that decides. The three together can stand alone.
+	// Subject is the affected object, and Headline the rest of the sentence, with the key number. With the title they form a complete message.
 	Subject  string `json:"subject"`
 	Headline string `json:"headline"`
 	// Code is that of the finding; it is "" where nothing is wrong.
@@ -24,11 +22,11 @@ type Answer struct {
 	CauseConfidence Confidence `json:"causeConfidence,omitempty"`
 	// Role is that of the finding: "unknown" means that checks could not run, so the answer is no all-clear.
 	Role Role `json:"role,omitempty"`
-	// Proof names what the confidence rests on.
+	// Proof lists the sources of the evidence.
 	Proof   string   `json:"proof,omitempty"`
 	Figures []Figure `json:"figures,omitempty"`
 	Fix     *Fix     `json:"fix,omitempty"`
-	// Unread says what could not be read, and the one flag or right that helps most.
+	// Unread names the missing data, and the flag or RBAC permission that helps most.
 	Unread string `json:"unread,omitempty"`
 	// More counts the other findings that are critical or warnings.
 	More int `json:"more,omitempty"`
@@ -53,11 +51,11 @@ type Fix struct {
 	// YAML is the change as a block to paste into the chart's values, the manifest or the custom resource that Summary names.
 	YAML string `json:"yaml,omitempty"`
 	Undo *Undo  `json:"undo,omitempty"`
-	// Verify is the command that tells whether the fix worked, once it is applied.
+	// Verify is the command that checks whether the applied fix worked.
 	Verify string `json:"verify,omitempty"`
 }
 
-// Undo takes a fix back. It has Command, Edits or Manual, Irreversible, or both if only a part can be restored.
+// Undo reverts a fix. It has Command, Edits or Manual, Irreversible, or both if only a part can be restored.
 type Undo struct {
 	// Command restores the old values. A fix without a command has only Edits.
 	Command string        `json:"command,omitempty"`

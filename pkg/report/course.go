@@ -2,22 +2,22 @@ package report
 
 import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-// Course is when something was so, in the time that the data tell of.
+// Course is the timeline of a problem, over the time range that the data cover.
 type Course struct {
 	From metav1.Time `json:"from"`
 	To   metav1.Time `json:"to"`
-	// Spans stand in order of time. Where there is none, nothing of the kind happened.
+	// Spans are in chronological order. Between them the problem did not occur.
 	Spans []Span `json:"spans"`
 }
 
-// Span is a part of that time; a moment ends when it begins.
+// Span is an interval of a Course. For a single event, From equals To.
 type Span struct {
 	From metav1.Time `json:"from"`
 	To   metav1.Time `json:"to"`
 	What SpanKind    `json:"what"`
 }
 
-// SpanKind says what was so.
+// SpanKind is what happened during a Span.
 type SpanKind string
 
 // Kinds of spans. SpanPartly and SpanMostly are parts of the time in which the subject was
@@ -30,13 +30,13 @@ const (
 	SpanUnknown SpanKind = "not known"
 )
 
-// Zone is a time zone that is shown beside UTC: how far its clocks are ahead, and since when.
+// Zone is a time zone that is shown beside UTC, with its offsets over time.
 type Zone struct {
 	Name    string       `json:"name"`
 	Offsets []ZoneOffset `json:"offsets"`
 }
 
-// ZoneOffset holds until the next one.
+// ZoneOffset is a UTC offset, valid until the next one.
 type ZoneOffset struct {
 	From    metav1.Time `json:"from"`
 	Seconds int         `json:"seconds"`

@@ -7,8 +7,7 @@ import (
 	"unicode/utf8"
 )
 
-// Figure is one of the few lines that decide. Share, Marks and Text stand in this
-// order; each may be missing.
+// Figure is one row of key data in an answer. Share, Marks and Text are shown in this order; each is optional.
 type Figure struct {
 	// Kind is what logic selects and ranks a figure by. Name is only shown.
 	Kind FigureKind `json:"-"`
@@ -18,7 +17,7 @@ type Figure struct {
 	// Marks are a strip of time or a row of a map, a character for each part;
 	// # is a full cell.
 	Marks string `json:"marks,omitempty"`
-	// Text says the value and what it is of.
+	// Text is the value and what it measures.
 	Text string `json:"text,omitempty"`
 }
 

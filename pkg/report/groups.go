@@ -1,11 +1,9 @@
 package report
 
-// Code names the cause a finding speaks of. Codes are stable: documented in
-// docs/findings, never renamed.
+// Code identifies the cause of a finding. Codes are documented in docs/findings and never renamed.
 type Code string
 
-// Group is what a code belongs to; every report says at least one thing about
-// each group that was asked about.
+// Group is the theme of a code. A report has at least one finding for each group that was checked.
 type Group string
 
 // Groups of the catalogue.

@@ -53,7 +53,7 @@ type PlanSize struct {
 	Unpriced   int      `json:"unpriced,omitempty"`
 }
 
-// PlanPool is one NodePool or node group. Settled holds the clock still, and After is its size after all steps.
+// PlanPool is one NodePool or node group. Settled is its size without changes at the current time, and After its size after all steps.
 type PlanPool struct {
 	Name      string    `json:"name"`
 	NodeGroup bool      `json:"nodeGroup,omitempty"`
@@ -62,14 +62,14 @@ type PlanPool struct {
 	After     *PlanSize `json:"after,omitempty"`
 }
 
-// PlanLater is where the cluster settles without a change once a moment has come.
+// PlanLater is the size at which the cluster settles without changes, at a later time.
 type PlanLater struct {
 	At      metav1.Time `json:"at"`
 	Summary string      `json:"summary"`
 	Settled PlanSize    `json:"settled"`
 }
 
-// Risk is what a step gives up.
+// Risk is the trade-off of a step.
 type Risk string
 
 // Risks, the least first.
@@ -122,7 +122,7 @@ type PlanKept struct {
 	Nodes  int    `json:"nodes"`
 }
 
-// PlanApplied is what applying the files causes beside another size.
+// PlanApplied lists the effects of the -f files other than the cluster's size.
 type PlanApplied struct {
 	Drift []PlanDrift `json:"drift,omitempty"`
 	// Pending are the pods, as namespace/name, for which there would be no node.
@@ -182,7 +182,7 @@ type PlanRequest struct {
 	Resource  string `json:"resource"`
 	From      string `json:"from"`
 	To        string `json:"to"`
-	// Used is the most that a replica used, and Basis says in which measurement.
+	// Used is the highest usage of any replica, and Basis names the measurement.
 	Used  string `json:"used"`
 	Basis string `json:"basis"`
 }

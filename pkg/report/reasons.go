@@ -18,16 +18,16 @@ func KubernetesReasons() []string {
 // Explaining lists the codes that can explain a Kubernetes reason, or else those with a title such as "CPU throttled".
 // The word is a user's, so case does not matter.
 func Explaining(word string) []Entry {
-	is := func(name string) bool { return strings.EqualFold(name, strings.TrimPrefix(word, "Init:")) }
+	matches := func(name string) bool { return strings.EqualFold(name, strings.TrimPrefix(word, "Init:")) }
 	var byReason, byTitle []Entry
 	for _, e := range catalogue {
 		title := TitleOf(e.State)
 		if strings.HasPrefix(string(e.Code), "ca-") && titleByState()[e.State].category == CategoryBlocked {
 			title = TitleScaleDownBlocked
 		}
-		if slices.ContainsFunc(strings.Fields(e.Reasons), is) {
+		if slices.ContainsFunc(strings.Fields(e.Reasons), matches) {
 			byReason = append(byReason, e)
-		} else if is(title) || e.Heading != "" && is(e.Heading) {
+		} else if matches(title) || (e.Heading != "" && matches(e.Heading)) {
 			byTitle = append(byTitle, e)
 		}
 	}

@@ -5,15 +5,15 @@ import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 // ScanReport is the kind of a report with a Scan.
 const ScanReport Kind = "ScanReport"
 
-// Scan says what is wrong in a cluster or a part of it, a row for each cause and whom it hurts, the worst first. The findings of
-// the report are those of the rows, in their order.
+// Scan lists the problems of a cluster or a part of it, one row per cause and subject, worst first. The report has one finding for each row,
+// in the same order.
 type Scan struct {
-	// Of is what was looked at, such as "all namespaces".
+	// Of is the scope of the scan, such as "all namespaces".
 	Of    string    `json:"of"`
 	Pods  ScanCount `json:"pods"`
 	Nodes ScanCount `json:"nodes,omitzero"`
 	Rows  []ScanRow `json:"rows"`
-	// NotJudged are pods that look ill in too many ways to be told apart.
+	// NotJudged counts the unhealthy pods that were not analyzed, because there were too many distinct symptoms.
 	NotJudged int `json:"notJudged,omitempty"`
 	// Starting counts the pods without a row that are not ready yet.
 	Starting int `json:"starting,omitempty"`
@@ -23,41 +23,41 @@ type Scan struct {
 	Missing string `json:"missing,omitempty"`
 }
 
-// ScanCount is how many there are, and how many of them rows speak of.
+// ScanCount counts the scanned pods or nodes. Hurt counts those that a row affects.
 type ScanCount struct {
 	Total int `json:"total"`
-	// AtLeast says that there may be more: not all could be listed.
+	// AtLeast is true if the list was incomplete, so Total is a lower bound.
 	AtLeast bool `json:"atLeast,omitempty"`
 	Hurt    int  `json:"hurt"`
-	// Measured are those whose CPU time and memory were looked at too, and not their status alone.
+	// Measured counts those whose CPU and memory usage was checked, and not only their status.
 	Measured int `json:"measured"`
 	// UsageOnly counts further pods whose usage is from the Metrics API, which does not report throttling.
 	UsageOnly int `json:"usageOnly,omitempty"`
 }
 
-// ScanRow is one cause. Its finding speaks of the pod that looks worst, the row of all that it stands for.
+// ScanRow is one cause. Its finding describes the least healthy pod, and its counts cover all affected ones.
 type ScanRow struct {
 	Code     Code     `json:"code"`
 	Severity Severity `json:"severity"`
-	// Subject is what has to be mended: a workload, a pod without one, a node or a NodePool.
+	// Subject is the object to fix: a workload, a bare pod, a node or a NodePool.
 	Subject Subject `json:"subject"`
-	// Owner is whose it is, by the label that was asked for, or its namespace.
+	// Owner is the subject's value of --owner-label, or its namespace.
 	Owner string `json:"owner,omitempty"`
-	// Owners are the others that it hurts.
+	// Owners are the other affected owners.
 	Owners []string `json:"owners,omitempty"`
-	// Pods and Nodes are how many are hurt, Down the pods among them that do not serve.
+	// Pods and Nodes count the affected objects, and Down the unavailable pods among them.
 	Pods  int `json:"pods"`
 	Down  int `json:"down,omitempty"`
 	Nodes int `json:"nodes,omitempty"`
-	// Since is the earliest moment at which the data show it, Last the latest.
+	// Since and Last are the first and the last time at which the data show the problem.
 	Since metav1.Time `json:"since,omitzero"`
 	Last  metav1.Time `json:"last,omitzero"`
 	// Over marks a problem that has ended and keeps no pod from serving. Such a row is an info, and ranks last.
 	Over bool `json:"over,omitempty"`
-	// Fix is what mends it in a few words; Answer has the command.
+	// Fix is a short form of the fix; Answer has the command.
 	Fix    string  `json:"fix,omitempty"`
 	Answer *Answer `json:"answer"`
-	// Workloads are those that one cause hurts, where there are several.
+	// Workloads are the affected workloads, if there are several.
 	Workloads []Subject `json:"workloads,omitempty"`
 	// Examples are a few of the pods or nodes, for explain.
 	Examples []Metadata `json:"examples,omitempty"`

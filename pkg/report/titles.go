@@ -26,8 +26,8 @@ type titleRow struct {
 	states   []string
 }
 
-// titles are the words that a screen starts with where Kubernetes has no reason of its own, and the states that each
-// stands for. The states are many and cannot change, because scripts match on them.
+// titles map states to the heading that is shown if Kubernetes has no reason string. The states cannot change, because scripts match on
+// them.
 var titles = []titleRow{
 	{CategoryOther, "CPU throttled", []string{"throttled", "was throttled"}},
 	{CategoryOther, "Possibly throttled", []string{"may be throttled"}},

@@ -10,7 +10,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// answer is what happened to whom, the figures that decide, and the fix.
+// answer writes the headline, the key figures and the fix.
 func (d *writer) answer(s section, v render.View) {
 	d.Open(markup.Header, markup.Class.Is("answer "+severity(s.Report)))
 	d.Open(markup.Heading(d.level-1), markup.ID.Is(d.prefix+"-answer"))
@@ -36,11 +36,11 @@ func (d *writer) answer(s section, v render.View) {
 	if a.Fix != nil {
 		d.fix(shownFix(*a.Fix))
 	}
-	if len(s.soToo) > 0 {
+	if len(s.alsoAffected) > 0 {
 		d.Open(markup.P, markup.Class.Is("so-too"))
 		d.Put(markup.Strong, render.Also(*a))
 		var names []string
-		for _, pod := range s.soToo {
+		for _, pod := range s.alsoAffected {
 			name := strings.TrimPrefix(pod.Namespace+"/"+pod.Name, "/")
 			if pod.Node != "" {
 				name += " on " + pod.Node
@@ -70,7 +70,7 @@ func (d *writer) labelled(label, text string) {
 	d.Shut()
 }
 
-// subject says what was asked about, of which moment, and by whose rules.
+// subject writes the report's subject, its time and the component versions.
 func (d *writer) subject(r report.Report, v render.View) {
 	parts := []string{v.Name()}
 	add := func(prefix, text string) {

@@ -6,7 +6,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/render/page/markup"
 )
 
-// extent is the time that a picture has the width of.
+// extent is the time range that a picture covers.
 type extent struct{ from, to time.Time }
 
 // part is where a moment lies, from 0 to 1.
@@ -20,17 +20,17 @@ func (e extent) part(t time.Time) float64 {
 var ticks = []time.Duration{time.Minute, 5 * time.Minute, 10 * time.Minute, 15 * time.Minute, 30 * time.Minute, time.Hour, 2 * time.Hour, 3 * time.Hour, 6 * time.Hour, 12 * time.Hour,
 	24 * time.Hour, 2 * 24 * time.Hour, 7 * 24 * time.Hour, 28 * 24 * time.Hour}
 
-// axis writes times of a clock that is some seconds ahead of UTC.
-func (d *writer) axis(e extent, ahead int) {
-	const most, last = 5, 0.84 // labels that a narrow screen has room for, and where the last may begin
+// axis writes the time labels for a UTC offset in seconds.
+func (d *writer) axis(e extent, offset int) {
+	const maxLabels, lastLabelAt = 5, 0.84 // labels that a narrow screen has room for, and where the last may begin
 	tick := ticks[len(ticks)-1]
 	for _, t := range ticks {
-		if e.to.Sub(e.from) <= t*most {
+		if e.to.Sub(e.from) <= t*maxLabels {
 			tick = t
 			break
 		}
 	}
-	shift := time.Duration(ahead) * time.Second
+	shift := time.Duration(offset) * time.Second
 	d.Open(markup.SVG, markup.Class.Is("axis"), markup.Hidden.Is("true"))
 	first := e.from.Add(shift).UTC().Truncate(tick)
 	for local := first; ; local = local.Add(tick) {
@@ -38,7 +38,7 @@ func (d *writer) axis(e extent, ahead int) {
 		if at.After(e.to) {
 			break
 		}
-		if at.Before(e.from) || e.part(at) > last {
+		if at.Before(e.from) || e.part(at) > lastLabelAt {
 			continue
 		}
 		form := "15:04"

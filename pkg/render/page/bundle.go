@@ -9,9 +9,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/render/page/markup"
 )
 
-// MostBundle is how large the archive may be that a page holds, in bytes. The page is then
-// below 7 MB, and still below the 10 MB that mail servers and trackers take by default
-// when a mail encodes it once more.
+// MostBundle is the maximum size in bytes of an embedded archive. The page then stays below 7 MB, and after a mail's encoding below the
+// common attachment limit of 10 MB.
 const MostBundle = 5_000_000
 
 // Bundle is what the reports of a page were made from.
@@ -21,18 +20,16 @@ type Bundle struct {
 	Size    int64
 	// Unpacked is why there is no archive, if not for its size.
 	Unpacked string
-	// Holds says whose data it has, Files of which nodes it has files.
+	// Holds summarizes the objects, and Files names the nodes whose files are included.
 	Holds, Files string
-	CapturedAt   time.Time // zero: not said
-	// Question is the command that asks the data the same again, from a file called
-	// report.html.
+	CapturedAt   time.Time // zero if unknown
+	// Question is the command that reproduces the report from a file called report.html.
 	Question string
-	// Live says that the data were read of a cluster, which can be saved as a file.
+	// Live is true if the data came from a cluster, so --save-bundle applies.
 	Live bool
 }
 
-// bundle ends the page with its data: what they are, how to ask them further, and the link
-// that saves them.
+// bundle writes the footer: a description of the data, the command to query it, and the download link.
 func (d *writer) bundle(b *Bundle) {
 	if b == nil {
 		return
@@ -52,7 +49,7 @@ func (d *writer) bundle(b *Bundle) {
 	d.Text("Only the fields that the rules read are kept, and recognized credentials are masked. Names, labels and messages remain: review them before you share this file, or use --no-bundle.")
 	d.Shut()
 	if b.Archive == nil {
-		d.notHeld(*b)
+		d.missingBundle(*b)
 		d.Shut()
 		return
 	}
@@ -65,8 +62,8 @@ func (d *writer) bundle(b *Bundle) {
 	d.Shut()
 }
 
-// notHeld says why the data are not in the page, and how to have them.
-func (d *writer) notHeld(b Bundle) {
+// missingBundle explains why no bundle is embedded, and how to get one.
+func (d *writer) missingBundle(b Bundle) {
 	if b.Unpacked != "" {
 		d.Put(markup.P, "This file has no bundle, because the data could not be packed: "+b.Unpacked)
 		return

@@ -6,8 +6,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// cgroups draws the tree from the cgroup of all pods down to the containers, each with what
-// it uses of its limits. The report has it the other way round.
+// cgroups draws the tree from kubepods down to the containers, with usage and limits. The report lists the levels in reverse order.
 func (d *writer) cgroups(levels []report.ResourceLevel) {
 	deep := 0
 	for i := len(levels) - 1; i >= 0; i-- {
@@ -17,7 +16,7 @@ func (d *writer) cgroups(levels []report.ResourceLevel) {
 			d.Open(markup.UL, markup.Class.Is("cgroup-tree"))
 			deep++
 		default:
-			d.Shut() // the one before it is beside it
+			d.Shut() // a sibling of the previous level
 		}
 		d.Open(markup.LI)
 		d.cgroup(l)
@@ -28,7 +27,7 @@ func (d *writer) cgroups(levels []report.ResourceLevel) {
 	}
 }
 
-// levelNames say whose cgroup it is where its name is a path.
+// levelNames label the cgroups whose names are paths.
 var levelNames = map[string]string{"qos": "QoS class", "kubepods": "all pods on the node"}
 
 func (d *writer) cgroup(l report.ResourceLevel) {
@@ -40,7 +39,8 @@ func (d *writer) cgroup(l report.ResourceLevel) {
 	d.Put(markup.Strong, name)
 	if m := l.Memory; m != nil && (m.Current != nil || m.Max != nil) {
 		d.Open(markup.Div)
-		if m.Max != nil && !m.Max.Unlimited && m.Max.Value > 0 && m.Current != nil {
+		hasLimit := m.Max != nil && !m.Max.Unlimited && m.Max.Value > 0
+		if hasLimit && m.Current != nil {
 			d.bar(float64(*m.Current)/float64(m.Max.Value), "bar")
 		}
 		d.Text(render.MemoryUse(*m))

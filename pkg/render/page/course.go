@@ -11,7 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// spanWords say what a strip shows, in the order in which they are told.
+// spanWords are the CSS class and legend text of each kind of span, in legend order.
 var spanWords = []struct {
 	kind  report.SpanKind
 	class string
@@ -24,7 +24,7 @@ var spanWords = []struct {
 	{report.SpanUnknown, "unknown", "not known"},
 }
 
-// courses draw when each finding's happened.
+// courses draws the timeline of each finding.
 func (d *writer) courses(r report.Report, v render.View) {
 	open := false
 	for _, f := range r.Findings {

@@ -18,8 +18,7 @@ const (
 	groupWidth  = 300
 )
 
-// cpuMap draws the machine: a box for each NUMA node or cache, in it the cores, in each its
-// threads with their owner's mark. Below it the marks are told with all their CPUs.
+// cpuMap draws a box for each NUMA node or cache, with its cores and each thread's owner mark, and a legend below.
 func (d *writer) cpuMap(l report.Placement, v render.View, own string) {
 	groups := l.Layout
 	if len(groups) == 0 {
@@ -86,7 +85,7 @@ func useClass(use report.CPUUse) string {
 	return "unknown"
 }
 
-// owners tell each mark of the map: whose it is, and on which CPUs.
+// owners writes the legend: each mark's owner and CPUs.
 func (d *writer) owners(groups []report.PlacementGroup, v render.View) {
 	type owner struct {
 		mark, name string

@@ -71,7 +71,7 @@ func (d *writer) numbers(tables []render.Table, name, source string) {
 	d.Shut()
 }
 
-// placement is the node with who holds what of it. Own is the pod that the report is about.
+// placement writes the node's CPU and memory allocation. own is the report's pod, which is highlighted.
 func (d *writer) placement(l report.Placement, v render.View, own string) {
 	tables, source := v.Placement()
 	d.begin("placement", "CPUs and NUMA nodes")
@@ -112,7 +112,7 @@ func policies(l report.Placement) []term {
 	return terms
 }
 
-// set tells an empty set of CPUs from one that is not known, which is "".
+// set distinguishes an empty CPU set from an unknown one, which is "".
 func set(cpus *string) string {
 	switch {
 	case cpus == nil:
@@ -170,7 +170,7 @@ func (d *writer) whatIf(w report.WhatIf, v render.View) {
 	d.Shut()
 }
 
-// readmitted is what the start of the kubelet with other settings does to its pods.
+// readmitted writes which pods a kubelet restart with other settings would admit and reject.
 func (d *writer) readmitted(r report.Readmitted) {
 	for _, path := range r.CheckpointsRemoved {
 		d.Put(markup.P, "Assumes that "+path+" is deleted; otherwise the kubelet would not start.")

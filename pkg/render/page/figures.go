@@ -10,7 +10,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// figures stand below each other: a name, a bar or marks, and what they say.
+// figures writes one row per figure: its name, a bar or marks, and its text.
 func (d *writer) figures(figures []report.Figure) {
 	if len(figures) == 0 {
 		return
@@ -51,7 +51,7 @@ func (d *writer) bar(share float64, class string) {
 	d.Shut()
 }
 
-// percent is cut to a whole one: only the whole is 100 %.
+// percent rounds down, so that only the whole is 100%.
 func percent(share float64) string {
 	n := math.Floor(share*100 + 1e-9)
 	if n == 0 && share > 0 {

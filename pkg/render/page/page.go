@@ -26,12 +26,12 @@ type Options struct {
 	Bundle *Bundle
 }
 
-// writer is a document with the place in it.
+// writer is a document and the current position in it.
 type writer struct {
 	*markup.Writer
 	// level is that of the headings below a report's own.
 	level int
-	// prefix makes the names of places in a report different from those of others.
+	// prefix makes element IDs unique across reports.
 	prefix string
 }
 
@@ -57,7 +57,7 @@ func Write(w io.Writer, reports []report.Report, o Options) error {
 // section is a report that is shown, and the pods that have the same findings.
 type section struct {
 	report.Report
-	soToo []report.Metadata
+	alsoAffected []report.Metadata
 }
 
 // sectionsOf are all reports or, of a selection, the first with each verdict.
@@ -152,7 +152,7 @@ func (d *writer) report(s section) {
 	d.Shut()
 }
 
-// selectionRest tells of the pods that have no report.
+// selectionRest summarizes the pods that have no report.
 func (d *writer) selectionRest(s *report.Selection) {
 	if s == nil || len(s.NotExplained)+len(s.Gaps) == 0 {
 		return

@@ -106,7 +106,7 @@ func (d *writer) remedy(m report.Remedy) {
 	}
 }
 
-// gaps are what could not be read, what that costs, and what would mend it.
+// gaps lists the missing data, its impact, and how to get it.
 func (d *writer) gaps(gaps []report.Gap, level int) {
 	if len(gaps) == 0 {
 		return

@@ -8,8 +8,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// mostOpened bounds the rows of a scan that are told in full: of thousands nobody reads more, and a ticket takes no such page.
-const mostOpened = 100
+// maxDetailedRows bounds the rows of a scan that are shown in full, to keep the page small enough for a ticket.
+const maxDetailedRows = 100
 
 // scan is a table of causes, the worst first, and below it each with its figures, its fix and its proof.
 func (d *writer) scan(r report.Report, v render.View) {
@@ -27,10 +27,10 @@ func (d *writer) scan(r report.Report, v render.View) {
 	if len(rows) > 0 {
 		d.causes(r, rows)
 	}
-	for i := range rows[:min(len(rows), mostOpened)] {
-		d.opened(r, v, rows[i], i)
+	for i := range rows[:min(len(rows), maxDetailedRows)] {
+		d.rowDetails(r, v, rows[i], i)
 	}
-	if left := len(rows) - mostOpened; left > 0 {
+	if left := len(rows) - maxDetailedRows; left > 0 {
 		d.Put(markup.P, "Only the table shows the last "+counted(left, "problem")+".", markup.Class.Is("remark"))
 	}
 	d.gaps(r.Gaps, d.level)
@@ -52,7 +52,7 @@ func (d *writer) causes(r report.Report, rows []render.ScanLine) {
 	for i, row := range rows {
 		d.Open(markup.TR)
 		d.Open(markup.TH, markup.Scope.Is("row"))
-		if i < mostOpened {
+		if i < maxDetailedRows {
 			d.Open(markup.Link, markup.To(d.cause(i)))
 			d.Text(row.Who)
 			d.Shut()
@@ -75,8 +75,8 @@ func (d *writer) causes(r report.Report, rows []render.ScanLine) {
 
 func (d *writer) cause(i int) string { return d.prefix + "-cause" + strconv.Itoa(i+1) }
 
-// opened is a row in full.
-func (d *writer) opened(r report.Report, v render.View, line render.ScanLine, i int) {
+// rowDetails writes a row in full.
+func (d *writer) rowDetails(r report.Report, v render.View, line render.ScanLine, i int) {
 	row := r.Scan.Rows[i]
 	d.Open(markup.Section, markup.Class.Is("cause"), markup.ID.Is(d.cause(i)))
 	d.Open(markup.Heading(d.level))

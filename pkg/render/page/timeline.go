@@ -19,8 +19,7 @@ type strip struct {
 	segments []report.TimelineSegment
 }
 
-// timeline draws how many nodes of each NodePool may go at once: a line for each day, with
-// the hours of UTC and of the reader's zone.
+// timeline draws each NodePool's allowed disruptions: a row for each day, with the hours in UTC and in the reader's zone.
 func (d *writer) timeline(segments []report.TimelineSegment, zone *report.Zone) {
 	for len(segments) > 0 {
 		end := slices.IndexFunc(segments, func(s report.TimelineSegment) bool { return s.NodePool != segments[0].NodePool })
@@ -57,7 +56,8 @@ func stripsOf(pool []report.TimelineSegment) []strip {
 }
 
 func sameSegment(a, b report.TimelineSegment) bool {
-	return a.From.Equal(&b.From) && a.To.Equal(&b.To) && a.Allowed == b.Allowed && slices.Equal(a.DecidedBy, b.DecidedBy)
+	sameTimes := a.From.Equal(&b.From) && a.To.Equal(&b.To)
+	return sameTimes && a.Allowed == b.Allowed && slices.Equal(a.DecidedBy, b.DecidedBy)
 }
 
 func (d *writer) strip(s strip, zone *report.Zone) {
@@ -70,11 +70,11 @@ func (d *writer) strip(s strip, zone *report.Zone) {
 	shown := -1 // how far the zone is ahead in the axis above
 	for start := from; start.Before(to) && (start.Equal(from) || to.Sub(start) > time.Hour); start = start.Add(day) {
 		e := extent{start, start.Add(day)}
-		if ahead := aheadAt(zone, start); ahead != shown {
-			shown = ahead
+		if offset := utcOffsetAt(zone, start); offset != shown {
+			shown = offset
 			d.zoneAxis("UTC", e, 0)
 			if zone != nil {
-				d.zoneAxis(zone.Name, e, ahead)
+				d.zoneAxis(zone.Name, e, offset)
 			}
 		}
 		d.Open(markup.Div, markup.Class.Is("row"))
@@ -94,27 +94,27 @@ func (d *writer) strip(s strip, zone *report.Zone) {
 	d.Shut()
 }
 
-func (d *writer) zoneAxis(name string, e extent, ahead int) {
+func (d *writer) zoneAxis(name string, e extent, offset int) {
 	d.Open(markup.Div, markup.Class.Is("row"))
 	d.Put(markup.Span, name)
-	d.axis(e, ahead)
+	d.axis(e, offset)
 	d.Shut()
 }
 
-// aheadAt is how many seconds the zone's clocks are ahead of UTC.
-func aheadAt(zone *report.Zone, t time.Time) int {
-	ahead := 0
+// utcOffsetAt is the zone's UTC offset in seconds.
+func utcOffsetAt(zone *report.Zone, t time.Time) int {
+	offset := 0
 	if zone != nil {
 		for i, o := range zone.Offsets {
 			if i == 0 || !o.From.After(t) {
-				ahead = o.Seconds
+				offset = o.Seconds
 			}
 		}
 	}
-	return ahead
+	return offset
 }
 
-// allowed draws a segment: filled where nodes may go, with their number where it has room.
+// allowed draws a segment, filled if disruptions are allowed, with their number if it fits.
 func (d *writer) allowed(e extent, s report.TimelineSegment) {
 	from, to := e.part(s.From.Time), e.part(s.To.Time)
 	class, label := "open", strconv.FormatUint(s.Allowed.Value, 10)
@@ -143,7 +143,7 @@ func timesOf(s strip, zone *report.Zone) render.Table {
 		row := []string{utc(segment.From), utc(segment.To)}
 		if zone != nil {
 			for _, at := range []time.Time{segment.From.Time, segment.To.Time} {
-				row = append(row, at.UTC().Add(time.Duration(aheadAt(zone, at))*time.Second).Format(time.DateTime))
+				row = append(row, at.UTC().Add(time.Duration(utcOffsetAt(zone, at))*time.Second).Format(time.DateTime))
 			}
 		}
 		allowed := strconv.FormatUint(segment.Allowed.Value, 10)

@@ -106,17 +106,16 @@ func (d *Writer) Attachment(name, text string, archive []byte) {
 	d.raw("</a>")
 }
 
-// lines breaks a long word into lines that mail and editors bear. Browsers leave line breaks
-// in an address out.
+// lines wraps base64 at a length that mail and editors accept. Browsers ignore line breaks in a URL.
 type lines struct {
 	out *bufio.Writer
 	at  int
 }
 
 func (l *lines) Write(data []byte) (int, error) {
-	const most = 900
+	const maxLineBytes = 900
 	for _, c := range data {
-		if l.at == most {
+		if l.at == maxLineBytes {
 			l.at = 0
 			_ = l.out.WriteByte('\n')
 		}
