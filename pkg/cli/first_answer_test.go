@@ -41,7 +41,7 @@ func TestFirstAnswerComesFromTheAPI(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := collect.Request{Pods: []types.NamespacedName{{Namespace: "shop", Name: "web-0"}}, Access: collect.AccessNode, Now: time.Now()}
+	want := collect.Request{Pods: []types.NamespacedName{{Namespace: "shop", Name: "web-0"}}, Access: collect.AccessNode, Now: time.Date(2026, 7, 14, 12, 0, 0, 0, time.UTC)}
 	shown := make(writes, 8)
 	showFirstAnswer(t.Context(), client, want, &progressLine{w: shown})()
 	if len(shown) > 0 {

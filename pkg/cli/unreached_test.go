@@ -108,7 +108,7 @@ func TestUnreached(t *testing.T) {
 					var out, errs bytes.Buffer
 					begin := time.Now()
 					status := Main(t.Context(), args, genericiooptions.IOStreams{In: strings.NewReader(""), Out: &out, ErrOut: &errs})
-					if took := time.Since(begin); took > 20*time.Second {
+					if took := time.Since(begin); took >= time.Minute { // it waited for the longer timeout
 						t.Errorf("%v took %s", command, took)
 					}
 					line, more, _ := strings.Cut(errs.String(), "\n")

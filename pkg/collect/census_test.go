@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -163,15 +164,17 @@ func TestCensusBesideBadNodes(t *testing.T) {
 		}
 		return true
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
-	defer cancel()
-	snap, _, err := Collect(ctx, s.client(t), all(3))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := snap.File("nodes/n10/metrics-cadvisor.txt"); err != nil || censusOf(t, snap).Pods != 90 {
-		t.Errorf("n10: %v", err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
+		defer cancel()
+		snap, _, err := Collect(ctx, s.directClient(), all(3))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := snap.File("nodes/n10/metrics-cadvisor.txt"); err != nil || censusOf(t, snap).Pods != 90 {
+			t.Errorf("n10: %v", err)
+		}
+	})
 }
 
 // A scan that goes on keeps the nodes that were read, and reads others; one that is gone meanwhile is left out.

@@ -20,19 +20,20 @@ import (
 // Only what is a node pod through and through is found and deleted.
 func TestLeftovers(t *testing.T) {
 	s := newPodServer(t)
+	s.atNoon()
 	for i, change := range []func(*corev1.Pod){
 		func(*corev1.Pod) {},
 		func(p *corev1.Pod) { p.Annotations = nil },
 		func(p *corev1.Pod) { p.Labels[nodepod.RunID] = "x" },
 	} {
 		pod := nodepod.Pod(nodepod.Options{Namespace: "default"}, nodepod.Run{Node: "n1", ID: fmt.Sprintf("run%d", i)})
-		pod.UID, pod.CreationTimestamp = types.UID(fmt.Sprint(i)), metav1.NewTime(time.Now().Add(-time.Hour))
+		pod.UID, pod.CreationTimestamp = types.UID(fmt.Sprint(i)), metav1.NewTime(noon.Add(-time.Hour))
 		change(pod)
 		s.pods[pod.Name] = pod
 	}
 	for _, remove := range []bool{false, true} {
 		found, err := Leftovers(t.Context(), s.client, "", remove)
-		if err != nil || len(found) != 1 || found[0].Name != "noderes-n1-run0" || found[0].Err != nil || found[0].Age < 59*time.Minute {
+		if err != nil || len(found) != 1 || found[0].Name != "noderes-n1-run0" || found[0].Err != nil || found[0].Age != time.Hour {
 			t.Errorf("%+v, %v", found, err)
 		}
 		if want := map[bool]int{false: 3, true: 2}[remove]; len(s.pods) != want {

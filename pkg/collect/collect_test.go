@@ -9,11 +9,11 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -212,6 +212,22 @@ func (s *server) client(t testing.TB) *Client {
 	return NewClient(s.Client(), base)
 }
 
+// directClient reaches the server without a network, as synctest requires.
+func (s *server) directClient() *Client {
+	return NewClient(&http.Client{Transport: &direct{Handler: s}}, &url.URL{Scheme: "https", Host: "plane"})
+}
+
+var noon = time.Date(2026, 7, 14, 12, 0, 0, 0, time.UTC)
+
+// atNoon fixes the clock of the server, which the Date header reports.
+func (s *server) atNoon() {
+	answer := s.answer
+	s.answer = func(w http.ResponseWriter, r *http.Request) bool {
+		w.Header().Set("Date", noon.Format(http.TimeFormat))
+		return answer != nil && answer(w, r)
+	}
+}
+
 var web = Request{Pods: []types.NamespacedName{{Namespace: "shop", Name: "web-0"}}, Tool: "test"}
 
 func (s *server) collect(t *testing.T, want Request) *snapshot.Snapshot {
@@ -239,6 +255,7 @@ func podNames(t *testing.T, s *snapshot.Snapshot) []string {
 // The pods of the node and no others, in pages, once each, without secrets.
 func TestCollectPod(t *testing.T) {
 	s := newServer(t)
+	s.atNoon()
 	s.page = 1
 	snap := s.collect(t, web)
 	if got := podNames(t, snap); !slices.Equal(got, []string{"other", "web-0"}) {
@@ -248,7 +265,7 @@ func TestCollectPod(t *testing.T) {
 	if err != nil || len(events) != 2 || events[0].Reason != "Rebooted" || events[1].InvolvedObject.Name != "web-0" {
 		t.Errorf("events %v, %v", events, err)
 	}
-	if m := snap.Manifest(); m.Server != "v1.37.2" || m.CapturedAt.IsZero() || time.Since(m.CapturedAt).Abs() > time.Minute {
+	if m := snap.Manifest(); m.Server != "v1.37.2" || !m.CapturedAt.Equal(noon) {
 		t.Errorf("manifest %+v", m)
 	}
 	var all bytes.Buffer
@@ -404,7 +421,6 @@ func TestFaults(t *testing.T) {
 // A kubelet that does not answer costs no more than the time there is, and no
 // goroutine.
 func TestTimeoutAndInterrupt(t *testing.T) {
-	before := runtime.NumGoroutine()
 	s := newServer(t)
 	s.answer = func(_ http.ResponseWriter, r *http.Request) bool {
 		if strings.Contains(r.URL.Path, "/proxy/") {
@@ -413,30 +429,23 @@ func TestTimeoutAndInterrupt(t *testing.T) {
 		}
 		return false
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
-	defer cancel()
-	start := time.Now()
-	snap, failed, err := Collect(ctx, s.client(t), web)
-	if err != nil || len(failed) > 0 || time.Since(start) > 3*time.Second {
-		t.Fatalf("%v, %v after %s", err, failed, time.Since(start))
-	}
-	if _, err := snap.File("nodes/n1/configz.json"); snapshot.Reason(err) != snapshot.ReasonTimeout {
-		t.Error(err)
-	}
-	ctx, interrupt := context.WithCancel(t.Context())
-	time.AfterFunc(50*time.Millisecond, interrupt)
-	if _, _, err := Collect(ctx, s.client(t), web); err == nil || err.Error() != "interrupted" {
-		t.Error(err)
-	}
-	s.Client().CloseIdleConnections()
-	s.Close()
-	for range 100 {
-		if runtime.NumGoroutine() <= before {
-			return
+	synctest.Test(t, func(t *testing.T) { // fails if a goroutine is left
+		ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
+		defer cancel()
+		start := time.Now()
+		snap, failed, err := Collect(ctx, s.directClient(), web)
+		if err != nil || len(failed) > 0 || time.Since(start) > 3*time.Second {
+			t.Fatalf("%v, %v after %s", err, failed, time.Since(start))
 		}
-		time.Sleep(20 * time.Millisecond)
-	}
-	t.Errorf("%d goroutines, %d before", runtime.NumGoroutine(), before)
+		if _, err := snap.File("nodes/n1/configz.json"); snapshot.Reason(err) != snapshot.ReasonTimeout {
+			t.Error(err)
+		}
+		ctx, interrupt := context.WithCancel(t.Context())
+		time.AfterFunc(50*time.Millisecond, interrupt)
+		if _, _, err := Collect(ctx, s.directClient(), web); err == nil || err.Error() != "interrupted" {
+			t.Error(err)
+		}
+	})
 }
 
 // A bundle gives the report of the live snapshot it was written from, and two

@@ -43,7 +43,7 @@ func TestOpenShiftQuerier(t *testing.T) {
 
 func TestHistoryRoles(t *testing.T) {
 	s, _ := prometheusServer(t, "monitoring", http.StatusOK)
-	_, _, _ = HistoryTotals(t.Context(), s.client(t), History{Since: time.Hour}, "", time.Now())
+	_, _, _ = HistoryTotals(t.Context(), s.client(t), History{Since: time.Hour}, "", noon)
 	data, err := os.ReadFile("../../docs/rbac/history.yaml")
 	if err != nil {
 		t.Fatal(err)

@@ -19,7 +19,7 @@ import (
 func TestPauses(t *testing.T) {
 	const slice = "/kubepods.slice/kubepods-burstable.slice/kubepods-burstable-pod00000000_1111_2222_3333_444444444444.slice"
 	own := slice + "/cri-containerd-" + containerID[:63] + "0.scope"
-	now := time.Now().Truncate(time.Second)
+	now := noon
 	told := func(id string, ago time.Duration, more string) string {
 		at := now.Add(-ago).UnixMilli()
 		return fmt.Sprintf("%s{id=%q} 7 %d\n", kubeletstats.UsageSeconds, id, at) + strings.ReplaceAll(more, "ID", fmt.Sprintf("{id=%q}", id))
@@ -48,6 +48,7 @@ func TestPauses(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			s := newPodServer(t)
 			s.withContainers("app")
+			s.atNoon()
 			s.kubelet["metrics/cadvisor"] = c.metrics
 			want := web
 			want.Access, want.NodePods.Sample, want.NodePods.AsNeeded = AccessNode, sample, true

@@ -221,23 +221,26 @@ func TestExecOutOfTime(t *testing.T) {
 func TestCommandNeverConnects(t *testing.T) {
 	t.Parallel()
 	s := newPodServer(t)
-	ended := make(chan struct{})
-	defer close(ended)
-	s.exec = func(context.Context, execTarget, io.Reader, io.Writer, io.Writer) error {
-		<-ended
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-	defer cancel()
-	begin := time.Now()
-	snap, _ := s.read(t, ctx, Request{Pods: web.Pods})
-	if took := time.Since(begin); took > 3*time.Second {
-		t.Errorf("took %s", took)
-	}
-	s.gone(t, 1)
-	if gap := gapsOf(t, snap)["nodes/n1/root"]; gap.Reason != snapshot.ReasonTimeout {
-		t.Errorf("%+v", gap)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		s.unwired()
+		ended := make(chan struct{})
+		defer close(ended)
+		s.exec = func(context.Context, execTarget, io.Reader, io.Writer, io.Writer) error {
+			<-ended
+			return nil
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		begin := time.Now()
+		snap, _ := s.read(t, ctx, Request{Pods: web.Pods})
+		if took := time.Since(begin); took > 3*time.Second {
+			t.Errorf("took %s", took)
+		}
+		s.gone(t, 1)
+		if gap := gapsOf(t, snap)["nodes/n1/root"]; gap.Reason != snapshot.ReasonTimeout {
+			t.Errorf("%+v", gap)
+		}
+	})
 }
 
 // No command is tried where the kubelet is silent: it would take what is left of the

@@ -507,15 +507,18 @@ func TestNodePodInterrupted(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := newPodServer(t)
-			ctx, cancel := context.WithCancel(t.Context())
-			defer cancel()
-			when(s, cancel)
-			want := Request{Nodes: []string{"n1"}, Access: AccessNode, NodePods: NodePods{Options: nodepod.Options{Namespace: "default"}, RunID: func() string { return "run1" }}}
-			begin := time.Now()
-			_, _, err := Collect(ctx, s.client, want)
-			if err == nil || err.Error() != "interrupted" || time.Since(begin) > 3*time.Second {
-				t.Errorf("%v after %s", err, time.Since(begin))
-			}
+			synctest.Test(t, func(t *testing.T) {
+				s.unwired()
+				ctx, cancel := context.WithCancel(t.Context())
+				defer cancel()
+				when(s, cancel)
+				want := Request{Nodes: []string{"n1"}, Access: AccessNode, NodePods: NodePods{Options: nodepod.Options{Namespace: "default"}, RunID: func() string { return "run1" }}}
+				begin := time.Now()
+				_, _, err := Collect(ctx, s.client, want)
+				if err == nil || err.Error() != "interrupted" || time.Since(begin) > 3*time.Second {
+					t.Errorf("%v after %s", err, time.Since(begin))
+				}
+			})
 			s.gone(t, 1)
 		})
 	}

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/top"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -40,7 +39,7 @@ func namespaceUser(t *testing.T, metrics int) *podServer {
 
 func webRow(t *testing.T, s *podServer, access Access) (report.TopPod, []report.Gap) {
 	t.Helper()
-	reading, err := NewTop(s.client, TopRequest{Namespace: "shop", Names: []string{"web-0"}, MostNodes: 5, Access: access}).Read(t.Context(), time.Now())
+	reading, err := NewTop(s.client, TopRequest{Namespace: "shop", Names: []string{"web-0"}, MostNodes: 5, Access: access}).Read(t.Context(), noon)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -58,7 +57,7 @@ func TestTopFallsBackToMetricsAPI(t *testing.T) {
 	if row, _ := webRow(t, s, AccessAPI); !is(row.CPU.Used, 0.5) || !is(row.Memory.Current, 384<<20) || !is(row.Memory.Share, 0.75) || row.CPU.Throttled != nil {
 		t.Errorf("%+v", row)
 	}
-	reading, err := NewTop(s.client, TopRequest{OfNodes: true, MostNodes: 5}).Read(t.Context(), time.Now())
+	reading, err := NewTop(s.client, TopRequest{OfNodes: true, MostNodes: 5}).Read(t.Context(), noon)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -41,6 +41,9 @@ func (d *direct) RoundTrip(r *http.Request) (*http.Response, error) {
 	} else {
 		d.ServeHTTP(w, r)
 	}
+	if err := r.Context().Err(); err != nil && w.Body.Len() == 0 { // the handler waited for the client to give up
+		return nil, err
+	}
 	return w.Result(), nil
 }
 

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"k8s.io/apimachinery/pkg/labels"
 
@@ -37,7 +36,7 @@ func TestTopReads(t *testing.T) {
 	for n, want := range []int{7, 5, 5} { // a list; of two nodes configz, then no more; stats/summary, metrics/cadvisor
 		asked = nil
 		s.kubelet["metrics/cadvisor"] = series("web-0", "uid-web-0", 10*(n+1), float64(n)*5)
-		reading, err := live.Read(t.Context(), time.Now())
+		reading, err := live.Read(t.Context(), noon)
 		if err != nil || len(reading.Failed) > 0 || reading.NodesLeft != 0 {
 			t.Fatal(reading, err)
 		}
@@ -95,7 +94,7 @@ func TestTopSubjects(t *testing.T) {
 			s.add("nodes", "", "n2", map[string]any{"metadata": map[string]any{"name": "n2", "namespace": "", "uid": "uid-n2", "labels": map[string]string{"pool": "x"}}})
 			s.add("pods", "shop", "done", map[string]any{"spec": map[string]any{"nodeName": "n3"}, "status": map[string]any{"phase": "Succeeded"}})
 			s.add("pods", "shop", "waits", map[string]any{"spec": map[string]any{}, "status": map[string]any{"phase": "Pending"}})
-			reading, err := NewTop(s.client(t), c.want).Read(t.Context(), time.Now())
+			reading, err := NewTop(s.client(t), c.want).Read(t.Context(), noon)
 			if err != nil || len(reading.Failed) > 0 || reading.NodesLeft != c.left {
 				t.Fatalf("%+v, %v", reading, err)
 			}
@@ -120,7 +119,7 @@ func TestTopFails(t *testing.T) {
 	s.kubelet["metrics/cadvisor"] = series("web-0", "uid-web-0", 10, 1)
 	read := func(want TopRequest) (TopReading, error) {
 		want.MostNodes = 9
-		return NewTop(s.client(t), want).Read(t.Context(), time.Now())
+		return NewTop(s.client(t), want).Read(t.Context(), noon)
 	}
 	if r, err := read(TopRequest{Namespace: "shop", Names: []string{"gone", "web-0", ".."}}); err != nil || len(r.Failed) != 2 || r.Failed["gone"].Error() != `pods "gone" not found in namespace "shop"` || !slices.Equal(podNames(t, r.Snapshot), []string{"web-0"}) {
 		t.Errorf("%+v, %v", r, err)
@@ -154,7 +153,7 @@ func TestTopFails(t *testing.T) {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := NewTop(s.client(t), TopRequest{MostNodes: 1}).Read(ctx, time.Now()); !errors.Is(err, errInterrupted) {
+	if _, err := NewTop(s.client(t), TopRequest{MostNodes: 1}).Read(ctx, noon); !errors.Is(err, errInterrupted) {
 		t.Error(err)
 	}
 }
@@ -165,7 +164,7 @@ func TestTopForgets(t *testing.T) {
 	s.kubelet["metrics/cadvisor"] = series("web-0", "uid-web-0", 10, 1)
 	top := NewTop(s.client(t), TopRequest{MostNodes: 9})
 	for n, want := range []int{2, 1} {
-		if _, err := top.Read(t.Context(), time.Now()); err != nil || len(top.once) != want {
+		if _, err := top.Read(t.Context(), noon); err != nil || len(top.once) != want {
 			t.Errorf("reading %d: %d answers are kept, %v", n, len(top.once), err)
 		}
 		s.objects["pods"] = slices.DeleteFunc(s.objects["pods"], func(o map[string]any) bool { return o["metadata"].(map[string]any)["name"] == "far" })

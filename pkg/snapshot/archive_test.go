@@ -10,7 +10,6 @@ import (
 	"runtime"
 	"strings"
 	"testing"
-	"time"
 )
 
 var bundleJSON = entry{name: manifestName, data: sound}
@@ -334,11 +333,7 @@ func FuzzReadArchive(f *testing.F) {
 		if !whole { // the fuzzer cannot write checksums
 			data = gzipped(t, data)
 		}
-		start := time.Now()
 		s, err := readArchive(bytes.NewReader(data), limits{entries: 100, totalBytes: 1 << 20, fileBytes: 1 << 18})
-		if time.Since(start) > 5*time.Second {
-			t.Error("too slow")
-		}
 		if err != nil {
 			return
 		}

@@ -34,7 +34,7 @@ func TestWriteArchiveHeaders(t *testing.T) {
 	long := "nodes/n/root/" + strings.Repeat("kubepods.slice/", 20) + "cpu.stat"
 	m := mapFS(map[string]string{"a/b": "1", "a.txt": "2", "unknown": "", long: "3"})
 	m["empty"] = &fstest.MapFile{Mode: fs.ModeDir | 0o700}
-	m["a/b"].ModTime = time.Now()
+	m["a/b"].ModTime = time.Date(2026, 7, 14, 12, 0, 0, 0, time.UTC)
 	m["a/b"].Mode = 0o600
 	s, err := FromFS(m)
 	if err != nil {

@@ -232,12 +232,9 @@ func TestBound(t *testing.T) {
 		odd.Add(id)
 	}
 	in.Recorded.CPU.Entries[uid]["c"] = odd
-	start := time.Now()
-	e := explain(t, in)
-	if took := time.Since(start); took > 30*time.Second {
-		t.Errorf("%d runs took %s", e.Runs, took)
+	if e := explain(t, in); e.Runs > MaxRuns {
+		t.Errorf("%d runs, want at most %d", e.Runs, MaxRuns)
 	}
-	t.Logf("%d runs", e.Runs)
 }
 
 // The more sets of NUMA nodes a run goes through, the fewer runs there are.

@@ -5,7 +5,6 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/deviceplugin"
 )
@@ -28,7 +27,7 @@ func TestScriptDevices(t *testing.T) {
 		for _, checkpoint := range []string{whole, cut} {
 			o := Options{Scope: Node, Devices: true, Root: tree(t, map[string]string{deviceplugin.CheckpointPath: checkpoint, numa: "1\n"})}
 			stream := sh.run(t, o)
-			r, err := Read(bytes.NewReader(stream), o, time.Now)
+			r, err := Read(bytes.NewReader(stream), o, atNoon)
 			files := texts(r.Once)
 			if err != nil || bytes.Contains(stream, []byte("hush")) || files[numa] != "1\n" {
 				t.Fatalf("%v: %v\n%s", sh.argv, err, stream)

@@ -66,7 +66,7 @@ func TestCommandLinesAreReducedOnTheNode(t *testing.T) {
 		if bytes.Contains(out, []byte("MARKER")) || bytes.Contains(out, []byte("4242424242")) {
 			t.Errorf("%s: a secret was sent: %q", s.name, out[bytes.LastIndex(out, []byte("once")):])
 		}
-		r, err := Read(bytes.NewReader(out), o, time.Now)
+		r, err := Read(bytes.NewReader(out), o, atNoon)
 		if err != nil {
 			t.Fatalf("%s: %v", s.name, err)
 		}

@@ -6,7 +6,6 @@ import (
 	"io"
 	"strings"
 	"testing"
-	"time"
 )
 
 var shown = wire(
@@ -18,7 +17,7 @@ var table = Options{Root: marked.Root, Mark: marked.Mark, Scope: Table}
 
 func TestSamples(t *testing.T) {
 	var asked strings.Builder
-	s, err := NewSamples(strings.NewReader(shown), &asked, table, func() time.Time { return noon })
+	s, err := NewSamples(strings.NewReader(shown), &asked, table, atNoon)
 	if err != nil || asked.Len() > 0 {
 		t.Fatal(err, asked.String())
 	}
@@ -37,7 +36,7 @@ func TestSamples(t *testing.T) {
 }
 
 func TestSamplesHostile(t *testing.T) {
-	if _, err := NewSamples(strings.NewReader("hello\n"), io.Discard, table, time.Now); err == nil {
+	if _, err := NewSamples(strings.NewReader("hello\n"), io.Discard, table, atNoon); err == nil {
 		t.Error("another stream was taken")
 	}
 	for text, want := range map[string]string{
@@ -50,7 +49,7 @@ func TestSamplesHostile(t *testing.T) {
 		wire("sample 0", "/proc/cpuinfo\na\n"): "not asked for",
 		wire("sample 0", "/proc/stat\na\n"):    "ended early",
 	} {
-		s, err := NewSamples(strings.NewReader(text), io.Discard, table, time.Now)
+		s, err := NewSamples(strings.NewReader(text), io.Discard, table, atNoon)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -68,7 +67,7 @@ func TestSamplesBounds(t *testing.T) {
 		return copy(p, fmt.Sprintf("\n==> %s/host/sys/fs/cgroup/%d/cpu.stat <==\n", table.mark(), n)), nil
 	})
 	more := strings.TrimPrefix(wire("sample 2"), wire())
-	s, err := NewSamples(io.MultiReader(strings.NewReader(shown+more), files), io.Discard, table, time.Now)
+	s, err := NewSamples(io.MultiReader(strings.NewReader(shown+more), files), io.Discard, table, atNoon)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -86,7 +85,7 @@ func FuzzSamples(f *testing.F) {
 	f.Add([]byte(shown))
 	f.Add([]byte(whole))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		s, err := NewSamples(strings.NewReader(string(data)), io.Discard, table, time.Now)
+		s, err := NewSamples(strings.NewReader(string(data)), io.Discard, table, atNoon)
 		total := 0
 		for err == nil {
 			var r Reading

@@ -91,7 +91,7 @@ func (s shell) run(t *testing.T, o Options) []byte {
 
 func (s shell) read(t *testing.T, o Options) Reading {
 	t.Helper()
-	r, err := Read(bytes.NewReader(s.run(t, o)), o, time.Now)
+	r, err := Read(bytes.NewReader(s.run(t, o)), o, atNoon)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -298,7 +298,7 @@ func TestScriptTable(t *testing.T) {
 			if _, err := io.WriteString(in, o.Script()); err != nil {
 				t.Fatal(err)
 			}
-			samples, err := NewSamples(out, in, o, time.Now)
+			samples, err := NewSamples(out, in, o, atNoon)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -377,13 +377,13 @@ func TestScriptOrder(t *testing.T) {
 			}
 			last = at
 		}
-		r, err := Read(bytes.NewReader(out), o, time.Now)
+		r, err := Read(bytes.NewReader(out), o, atNoon)
 		failed := slices.DeleteFunc(r.Failed, func(f Failure) bool { return f.Path == KernelLog })
 		if err != nil || len(failed) != 1 || !failed[0].TooLarge || failed[0].Path != group+"cri.scope/memory.stat" || len(r.Samples[0].Files) != 302 {
 			t.Errorf("%s: %v, %v, %d files", s.name, err, failed, len(r.Samples[0].Files))
 		}
 		// All that is lost with the connection is what would have come after.
-		r, err = Read(bytes.NewReader(out[:bytes.Index(out, []byte("/000/cpu.stat"))]), o, time.Now)
+		r, err = Read(bytes.NewReader(out[:bytes.Index(out, []byte("/000/cpu.stat"))]), o, atNoon)
 		if !errors.Is(err, ErrEnd) || !r.OnceWhole || len(r.Samples) != 1 || len(r.Samples[0].Files) != 2 || r.Samples[0].End.Received.IsZero() {
 			t.Errorf("%s: cut: %v, %+v", s.name, err, r.Samples)
 		}

@@ -12,6 +12,8 @@ import (
 
 var noon = time.Date(2026, 7, 14, 12, 0, 0, 0, time.UTC)
 
+func atNoon() time.Time { return noon }
+
 var marked = Options{Root: "/host", Scope: Whole, Mark: 0xc0ffee}
 
 // wire is what a script writes: each frame is its name, a newline and what follows.
@@ -33,7 +35,7 @@ func wire(frames ...string) string {
 }
 
 func readString(text string) (Reading, error) {
-	return Read(iotest.OneByteReader(strings.NewReader(text)), marked, func() time.Time { return noon })
+	return Read(iotest.OneByteReader(strings.NewReader(text)), marked, atNoon)
 }
 
 // message is one of busybox's.
@@ -95,7 +97,7 @@ func TestRead(t *testing.T) {
 		}
 	}
 	broken := errors.New("connection lost")
-	if _, err := Read(io.MultiReader(strings.NewReader(whole[:50]), iotest.ErrReader(broken)), marked, time.Now); !errors.Is(err, ErrEnd) {
+	if _, err := Read(io.MultiReader(strings.NewReader(whole[:50]), iotest.ErrReader(broken)), marked, atNoon); !errors.Is(err, ErrEnd) {
 		t.Errorf("%v", err)
 	}
 }
@@ -186,20 +188,20 @@ func TestReadBounds(t *testing.T) {
 		n++
 		return copy(p, fmt.Sprintf("\n==> %s/host/sys/fs/cgroup/%d/cpu.stat <==\n", marked.mark(), n)), nil
 	})
-	r, err := Read(io.MultiReader(strings.NewReader(wire("sample 0")), files), marked, time.Now)
+	r, err := Read(io.MultiReader(strings.NewReader(wire("sample 0")), files), marked, atNoon)
 	if !errors.Is(err, errLimit) || n != maxFiles+1 || len(r.Samples[0].Files) > 0 {
 		t.Errorf("%v after %d files, of which %d were kept", err, n, len(r.Samples[0].Files))
 	}
 	endless := readerFunc(func(p []byte) (int, error) { return copy(p, strings.Repeat("a", len(p))), nil })
 	for _, begin := range []string{"", wire("once", "/proc/stat\n")} {
-		if _, err := Read(io.MultiReader(strings.NewReader(begin), endless), marked, time.Now); !errors.Is(err, errLimit) {
+		if _, err := Read(io.MultiReader(strings.NewReader(begin), endless), marked, atNoon); !errors.Is(err, errLimit) {
 			t.Errorf("after %q: %v", begin, err)
 		}
 	}
 	for _, size := range []int{maxFileBytes, maxFileBytes + 1, 3 * maxFileBytes} {
 		for _, last := range []string{"a", "\n"} {
 			text := wire("once", "/proc/stat\n"+strings.Repeat(last, size), "/proc/version\nx", "done", "sample 0", "clock 1 1", "clock 1 1", "done", "end")
-			r, err := Read(strings.NewReader(text), marked, time.Now)
+			r, err := Read(strings.NewReader(text), marked, atNoon)
 			want := "[]"
 			if size > maxFileBytes {
 				want = "[{-1 proc/stat it has more than 4 MiB true}]"
@@ -219,7 +221,7 @@ func FuzzRead(f *testing.F) {
 	f.Add([]byte(whole))
 	f.Add([]byte(wire("sample 0", "clock 1 1", "/proc/stat\na", "errors\n"+message("/proc/stat", "x"), "clock 1 1", "done", "end")))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		r, err := Read(strings.NewReader(string(data)), marked, time.Now)
+		r, err := Read(strings.NewReader(string(data)), marked, atNoon)
 		total := 0
 		for _, s := range r.Samples {
 			for _, f := range s.Files {

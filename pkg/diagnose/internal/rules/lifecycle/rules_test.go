@@ -147,8 +147,7 @@ func startingFamily() bundletest.Family {
 		{Name: "its own scheduler does not look", Edit: pending(unscheduled("", ""), age(time.Hour), unseen, func(b *bundletest.Bundle) { b.Pod().Spec.SchedulerName = "volcano" }),
 			Want: []string{"pod-unschedulable@ likely"}, Text: []string{"its scheduler volcano has not looked at it"}},
 		{Name: "deleted while it waits", Edit: pending(unscheduled("Unschedulable", full), age(time.Hour), func(b *bundletest.Bundle) {
-			now := metav1.Now()
-			b.Pod().DeletionTimestamp = &now
+			b.Pod().DeletionTimestamp = &metav1.Time{Time: b.Pod().CreationTimestamp.Add(time.Hour)}
 		})},
 
 		{Name: "no image", Edit: pending(waiting("ImagePullBackOff", unknownTag), age(5*time.Minute)), Want: []string{"image-not-pulled@app proven"},
