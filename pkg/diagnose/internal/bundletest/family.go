@@ -67,7 +67,11 @@ type RuleCase struct {
 	// "limits.memory=256Mi" or "Pod shop/web delete". NoEdits wants that remedy to change nothing.
 	Edits   []string
 	NoEdits bool
-	// Text must occur in the findings of the family, Lacks must not. Prefer Reason and Edits: wording belongs in golden files.
+	// Has must be in the findings of the family, and HasNot must not.
+	Has, HasNot Details
+	// Wording selects sentences that a golden file holds.
+	Wording Wording
+	// Text must occur in the findings of the family, Lacks must not. New cases use the fields above: see [ForbidProse].
 	Text, Lacks []string
 	// Bug says what a rule does wrong here. The case is skipped until it does
 	// it right.
@@ -103,7 +107,9 @@ func (c RuleCase) run(t *testing.T, codes []report.Code, explain Explain) {
 		b.export(t, *exportTo, c.Node)
 		return
 	}
-	wrong := c.Check(explain(b, c.Node), codes)
+	findings := explain(b, c.Node)
+	CheckWording(t, withCodes(findings, codes), c.Wording)
+	wrong := c.Check(findings, codes)
 	switch {
 	case c.Bug == "":
 		for _, w := range wrong {
@@ -116,14 +122,28 @@ func (c RuleCase) run(t *testing.T, codes []report.Code, explain Explain) {
 	}
 }
 
+// ForbidProse fails for each case that asserts on sentences.
+func ForbidProse(t *testing.T, families []Family) {
+	t.Helper()
+	for _, f := range families {
+		for _, c := range f.Cases {
+			if len(c.Text)+len(c.Lacks) > 0 {
+				t.Errorf("%s/%s has Text or Lacks: use Reason, Edits, Has, HasNot or Wording", f.Name, c.Name)
+			}
+		}
+	}
+}
+
+func withCodes(findings []report.Finding, codes []report.Code) []report.Finding {
+	return slices.DeleteFunc(slices.Clone(findings), func(f report.Finding) bool { return !slices.Contains(codes, f.Code) })
+}
+
 // Check lists what is wrong with the findings of some codes.
 func (c RuleCase) Check(findings []report.Finding, codes []report.Code) []string {
 	var wrong, got []string
 	var text strings.Builder
-	for _, f := range findings {
-		if !slices.Contains(codes, f.Code) {
-			continue
-		}
+	family := withCodes(findings, codes)
+	for _, f := range family {
 		got = append(got, Spelled(f))
 		data, err := json.Marshal(f)
 		if err != nil {
@@ -133,6 +153,7 @@ func (c RuleCase) Check(findings []report.Finding, codes []report.Code) []string
 	}
 	wrong = append(wrong, Malformed(findings)...)
 	wrong = append(wrong, c.checkFirstWanted(findings)...)
+	wrong = append(wrong, CheckDetails(family, c.Has, c.HasNot)...)
 	want := slices.Clone(c.Want)
 	slices.Sort(want)
 	slices.Sort(got)

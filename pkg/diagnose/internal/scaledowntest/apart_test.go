@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -40,21 +41,26 @@ func TestFloorRules(t *testing.T) {
 		world *world
 		node  []string // of n1
 		pool  []string
-		text  []string // of n1 or, where it has none, of the pool
+		// The details are those of n1.
+		has, hasNot details
+		wording     bundletest.Wording
 	}{
 		{name: "nothing keeps them apart", world: three()},
-		{name: "anti-affinity", world: three(apart), node: []string{"anti-affinity-floor@n1 likely"}, pool: []string{"anti-affinity-floor@n1 likely", "anti-affinity-floor@n2 likely", "anti-affinity-floor@n3 likely"}, text: []string{"pod shop/p fits on no other node (2 nodes: anti-affinity on hostname)", "spec.affinity.podAntiAffinity", "kubernetes.io/hostname", "such as n2", "Deployment shop/web"}},
+		{name: "anti-affinity", world: three(apart), node: []string{"anti-affinity-floor@n1 likely"}, pool: []string{"anti-affinity-floor@n1 likely", "anti-affinity-floor@n2 likely", "anti-affinity-floor@n3 likely"},
+			has:     details{Values: []string{"shop/p 2 anti-affinity hostname", "kubernetes.io/hostname", "n2", "shop/web"}, Evidence: []string{"spec.affinity.podAntiAffinity"}},
+			wording: bundletest.InSummary},
 		{name: "a node without one of them", world: three(apart).node("a", "n4")},
 		{name: "a node of no pool without one of them", world: three(apart).node("", "n4")},
 		{name: "one that is full", world: three(apart).node("a", "n4").pod("n4", "big", cpus("4"), func(p *corev1.Pod) { p.Labels["app"] = "db" }), node: []string{"anti-affinity-floor@n1 likely"}, pool: []string{"anti-affinity-floor@n1 likely", "anti-affinity-floor@n2 likely", "anti-affinity-floor@n3 likely"},
-			text: []string{"2 nodes: anti-affinity on hostname; 1 node: cpu 1 requested, at most 0 free"}},
+			has: details{Values: []string{"2 anti-affinity hostname 1 1 0", "cpu"}}},
 		{name: "all of them full", world: edit(three(apart), func(w *world) { cpus("4")(&w.Pods[0]); cpus("4")(&w.Pods[1]); cpus("4")(&w.Pods[2]) })},
 		{name: "of another workload", world: edit(three(), func(w *world) {
 			for i := 1; i < 3; i++ {
 				w.Pods[i].Labels["app"] = "db"
 				apart(&w.Pods[i])
 			}
-		}), node: []string{"anti-affinity-floor@n1 likely"}, pool: []string{"anti-affinity-floor@n1 likely"}, text: []string{"2 nodes: other pods' anti-affinity on hostname", "that selects ReplicaSet shop/web-1"}},
+		}), node: []string{"anti-affinity-floor@n1 likely"}, pool: []string{"anti-affinity-floor@n1 likely"},
+			has: details{Values: []string{"2 anti-affinity hostname", "shop/web-1"}}},
 		{name: "a terminating pod still repels", world: edit(three(apart), func(w *world) { w.Pods[1].DeletionTimestamp = &metav1.Time{Time: now} }),
 			node: []string{"anti-affinity-floor@n1 likely"}, pool: []string{"anti-affinity-floor@n1 likely", "anti-affinity-floor@n3 likely"}},
 		{name: "a node that is chosen to go", world: edit(three(apart), func(w *world) {
@@ -72,9 +78,11 @@ func TestFloorRules(t *testing.T) {
 		{name: "NodeClaims not known", world: edit(three(apart), func(w *world) { w.Claims = nil })},
 		{name: "pods not all known", world: edit(three(apart), func(w *world) { w.files["gaps.json"] = `[{"path":"cluster/pods.json","reason":"Refused"}]` })},
 
-		{name: "spread over hostname", world: three(spread(corev1.LabelHostname, 1)), node: []string{"topology-spread-floor@n1 likely"}, pool: []string{"topology-spread-floor@n1 likely", "topology-spread-floor@n2 likely", "topology-spread-floor@n3 likely"}, text: []string{"2 nodes: topology spread on hostname", "spec.topologySpreadConstraints", "kubernetes.io/hostname to 2"}},
+		{name: "spread over hostname", world: three(spread(corev1.LabelHostname, 1)), node: []string{"topology-spread-floor@n1 likely"}, pool: []string{"topology-spread-floor@n1 likely", "topology-spread-floor@n2 likely", "topology-spread-floor@n3 likely"},
+			has: details{Values: []string{"2 hostname", "kubernetes.io/hostname 2"}, Evidence: []string{"spec.topologySpreadConstraints"}}},
 		{name: "spread over hostname with room for two", world: three(spread(corev1.LabelHostname, 2))},
-		{name: "spread over zones", world: zones("zone-b").node("a", "n4", sized("small", "512Mi")), node: []string{"topology-spread-floor@n1 likely"}, pool: []string{"topology-spread-floor@n1 likely"}, text: []string{"2 nodes: topology spread on zone", "topology.kubernetes.io/zone to 3"}},
+		{name: "spread over zones", world: zones("zone-b").node("a", "n4", sized("small", "512Mi")), node: []string{"topology-spread-floor@n1 likely"}, pool: []string{"topology-spread-floor@n1 likely"},
+			has: details{Values: []string{"2", "topology.kubernetes.io/zone 3"}}},
 		{name: "spread over zones, the last of its zone", world: zones("zone-b"), node: []string{"topology-spread-floor@n1 likely"}, pool: []string{"topology-spread-floor@n1 likely"}},
 		{name: "spread over zones with room in its own", world: zones("zone-a"), pool: []string{"topology-spread-floor@n2 likely"}},
 		{name: "both on a node each", world: edit(three(), func(w *world) {
@@ -98,9 +106,8 @@ func TestFloorRules(t *testing.T) {
 			if got := spelled(codesOf(answer.Findings, codes...)); !slices.Equal(got, append([]string{}, c.pool...)) {
 				t.Errorf("pool: got %v, want %v", got, c.pool)
 			}
-			if text := fmt.Sprintf("%+v", found); !containsAll(text, c.text) {
-				t.Errorf("%q\nnot all of\n%q", text, c.text)
-			}
+			checkDetails(t, found, c.has, c.hasNot)
+			bundletest.CheckWording(t, found, c.wording)
 			noteData(t, found, codes...)
 		})
 	}

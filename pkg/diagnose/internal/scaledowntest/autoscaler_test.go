@@ -15,6 +15,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
@@ -227,12 +228,14 @@ func TestAutoscalerTakes(t *testing.T) {
 	}
 	const takes = "probably-removable@x likely"
 	checkRules(t, []ruleCase{
-		{name: "its pod fits elsewhere", world: two(), want: []string{takes}, text: []string{"its pod fits elsewhere (shop/p → n1)", "workers can scale down by 2 nodes", "unneeded for 10m", "--scale-down-unneeded-time"}},
-		{name: "empty", world: withAutoscaler().node("", "x", inGroup("workers")), want: []string{takes}, text: []string{"it has no pod to move"}},
+		{name: "its pod fits elsewhere", world: two(), want: []string{takes},
+			has: details{Values: []string{"shop/p n1", "2", "10m"}, Evidence: []string{"--scale-down-unneeded-time"}}},
+		{name: "empty", world: withAutoscaler().node("", "x", inGroup("workers")), want: []string{takes}, wording: bundletest.InSummary},
 		{name: "a pod holds it", world: two(bare)},
 		{name: "the group is at its minimum", world: two().status(group("workers", 2, 2))},
 		{name: "in no group that is known", world: two().status()},
-		{name: "no group is known", world: func() *world { w := two(); delete(w.files, scaledown.StatusFile); return w }(), want: []string{"probably-removable@x possible"}, text: []string{"unless its node group is at its minimum, which is not known"}},
+		{name: "no group is known", world: func() *world { w := two(); delete(w.files, scaledown.StatusFile); return w }(), want: []string{"probably-removable@x possible"},
+			has: details{Evidence: []string{"--scale-down-unneeded-time"}}},
 	}, report.ProbablyRemovable)
 }
 

@@ -145,7 +145,7 @@ func TestDay(t *testing.T) {
 	w := newWorld().pool("a", func(p *karpenter.NodePool) { p.Spec.Disruption.Budgets = budgets }).node("a", "n1").node("a", "n2")
 	answer, _ := read(w.open(t), at, &gap.Log{}, diagnose.RemovalOptions{Zone: zone}).NodePool("a")
 	f := codesOf(answer.Findings, report.BudgetZeroNow)[0]
-	if !containsAll(f.Headline, []string{"until 21:30 Seoul", "2 nodes"}) {
+	if !hasValues(f.Headline, "21:30 Seoul 2") {
 		t.Errorf("headline %q", f.Headline)
 	}
 	hours, marks := f.Figures[0], f.Figures[1]
@@ -155,7 +155,7 @@ func TestDay(t *testing.T) {
 	if marks.Name != "allowed" || marks.Marks != "#...."+strings.Repeat("#", 43) || marks.Text != "# 1 node, . none" {
 		t.Errorf("marks %+v", marks)
 	}
-	if why := f.Figures[2].Text; !containsAll(why, []string{"spec.disruption.budgets[0] allows 0 nodes from 19:30 to 21:30 for every reason", "node n1"}) {
+	if why := f.Figures[2].Text; !hasValues(why, "spec.disruption.budgets[0] 0 19:30 21:30 n1") {
 		t.Errorf("why %q", why)
 	}
 	// Of a cluster that is asked about its budgets no pods are read, so that those of a bundle change nothing.

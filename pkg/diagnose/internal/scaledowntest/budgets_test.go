@@ -1,7 +1,6 @@
 package scaledowntest
 
 import (
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -54,38 +54,43 @@ func TestBudgetRules(t *testing.T) {
 	notReady := func(n *corev1.Node, _ *karpenter.NodeClaim) { n.Status.Conditions[0].Status = corev1.ConditionFalse }
 	seoul, newYork := time.FixedZone("Asia/Seoul", 9*3600), zone(t, "America/New_York")
 	for _, c := range []struct {
-		name  string
-		world *world
-		zone  *time.Location
-		at    time.Time
-		want  []string
-		text  []string
-		lacks []string
+		name        string
+		world       *world
+		zone        *time.Location
+		at          time.Time
+		want        []string
+		has, hasNot details
+		wording     bundletest.Wording
 	}{
 		{name: "within a window", world: budgeted(7, window("1", "", 0), window("0", "0 8 * * *", 4*time.Hour), window("0", "0 1 * * *", 4*time.Hour)),
-			want: []string{zeroNow, noReasons, one}, text: []string{"0 of 7 nodes for Empty, Drifted and Underutilized until 2026-07-14T12:00:00Z", "opens 2026-07-15T01:00:00Z",
-				"blocks Empty for 8 of 24 hours", "0 of 24 hours instead of 8 of 24 hours and allowed 1 at", `"2" gives 2, "10%" gives 1 and "20%" gives 2`}},
+			want: []string{zeroNow, noReasons, one},
+			has:  details{Values: []string{"0 7 Empty Drifted Underutilized 2026-07-14T12:00:00Z", "2026-07-15T01:00:00Z", "Empty 8 24", "0 24 8 24 1", "2 2 10% 1 20% 2"}}},
 		{name: "the end does not belong to it", world: budgeted(7, window("2", "", 0), window("0", "0 8 * * *", 4*time.Hour)), at: now.Add(3 * time.Hour),
-			want: []string{noReasons, open}, text: []string{"Empty 2, Drifted 2 and Underutilized 2", "Empty becomes 0 at 2026-07-15T08:00:00Z"}},
+			want: []string{noReasons, open}, has: details{Values: []string{"Empty 2 Drifted 2 Underutilized 2", "Empty 0 2026-07-15T08:00:00Z"}}},
 		{name: "one second before", world: budgeted(7, window("2", "", 0), window("0", "0 8 * * *", 4*time.Hour)), at: now.Add(3*time.Hour - time.Second), want: []string{zeroNow, noReasons}},
 		{name: "a window for some reasons", world: budgeted(7, window("2", "", 0), window("0", "0 8 * * *", 4*time.Hour, karpenter.Underutilized)), want: []string{zeroNow},
-			text: []string{"for Underutilized until"}, lacks: []string{"Empty"}},
+			has: details{Values: []string{"Underutilized"}}, hasNot: details{Parts: []string{"Empty"}}},
 		{name: "one window after the other", world: budgeted(7, window("2", "", 0), window("0", "0 8 * * *", 2*time.Hour, karpenter.Underutilized), window("0", "0 10 * * *", 4*time.Hour, karpenter.Underutilized)), want: []string{zeroNow},
-			text: []string{"until 2026-07-14T14:00:00Z", "budgets[1] (nodes \"0\" at \"0 8 * * *\" for 2h, reasons [Underutilized]) now", "later by budgets[2] (nodes \"0\" at \"0 10 * * *\" for 4h"}},
+			has: details{Values: []string{"2026-07-14T14:00:00Z", "budgets[1] 0 0 8 2h", "budgets[2] 0 0 10 4h"}}},
 		{name: "two windows at once", world: budgeted(7, window("2", "", 0), window("0", "0 8 * * *", 2*time.Hour, karpenter.Underutilized), window("0", "0 8 * * *", 4*time.Hour, karpenter.Underutilized)), want: []string{zeroNow},
-			text: []string{"until 2026-07-14T12:00:00Z"}, lacks: []string{"later by"}},
-		{name: "weekend only", world: budgeted(7, window("2", "", 0), window("0", "0 0 * * SAT", 48*time.Hour)), want: []string{noReasons, open}, text: []string{"48 of 168 hours"}},
-		{name: "always 0", world: budgeted(7, window("0", "", 0, karpenter.Drifted), window("20%", "", 0)), want: []string{always, open}, text: []string{"for Drifted: budgets[0]"}},
+			has: details{Values: []string{"2026-07-14T12:00:00Z"}}, wording: bundletest.InSummary},
+		{name: "weekend only", world: budgeted(7, window("2", "", 0), window("0", "0 0 * * SAT", 48*time.Hour)), want: []string{noReasons, open},
+			has: details{Values: []string{"48 168"}}},
+		{name: "always 0", world: budgeted(7, window("0", "", 0, karpenter.Drifted), window("20%", "", 0)), want: []string{always, open},
+			has: details{Values: []string{"Drifted budgets[0]"}}},
 		{name: "a window that never ends", world: budgeted(7, window("20%", "", 0), window("0", "@daily", 24*time.Hour, karpenter.Underutilized)), want: []string{always}},
 		{name: "a number that wraps to -1", world: budgeted(7, window("4294967295", "", 0)), want: []string{always}},
 		{name: "used up", world: budgeted(3, window("2", "", 0)).node("a", "bad1", notReady).node("a", "bad2", notReady), want: []string{usedUp},
-			text: []string{"allows 2 for Empty, Drifted and Underutilized, and 2 nodes", "bad1 (NotReady) and bad2 (NotReady)", "max(0, 2 - 2) = 0"}},
-		{name: "not quite", world: budgeted(3, window("2", "", 0)).node("a", "bad1", notReady), want: []string{open}, text: []string{"Empty 1,", "minus 1 node"}},
+			has: details{Values: []string{"2 Empty Drifted Underutilized 2", "bad1 NotReady bad2 NotReady"}, Arithmetic: []string{"2 - 2 = 0"}}},
+		{name: "not quite", world: budgeted(3, window("2", "", 0)).node("a", "bad1", notReady), want: []string{open}, has: details{Values: []string{"Empty 1"}},
+			wording: bundletest.InArithmetic},
 		{name: "a budget of no nodes", world: budgeted(0, window("10%", "", 0)), want: []string{open}},
 		{name: "weekday 7", world: budgeted(3, window("50%", "", 0), window("1", "0 9 * * 7", time.Hour, karpenter.Drifted)), want: []string{invalid},
-			text: []string{`"0 9 * * 7"`, "for every reason", "weekday as 0 to 6", "end of range (7) above maximum (6)"}},
-		{name: "a zone in the schedule", world: budgeted(3, window("1", "TZ=Asia/Seoul 0 9 * * *", time.Hour)), want: []string{invalid}, text: []string{"hours in UTC"}},
-		{name: "a number too long", world: budgeted(3, window("99999999999999999999", "", 0)), want: []string{invalid}, text: []string{"99999999999999999999"}},
+			has: details{Reasons: []report.Reason{"InvalidSchedule"}, Values: []string{"0 6", "7 6"}, Edits: []string{"budgets.1.schedule=0 9 * * 0"}, Commands: []string{`"0 9 * * 7"`}}},
+		{name: "a zone in the schedule", world: budgeted(3, window("1", "TZ=Asia/Seoul 0 9 * * *", time.Hour)), want: []string{invalid},
+			has: details{Reasons: []report.Reason{"InvalidSchedule"}, Evidence: []string{"spec.disruption.budgets[0].schedule"}}},
+		{name: "a number too long", world: budgeted(3, window("99999999999999999999", "", 0)), want: []string{invalid},
+			has: details{Reasons: []report.Reason{"InvalidNodes"}, Values: []string{"99999999999999999999"}}},
 		{name: "never fires", world: budgeted(3, window("50%", "", 0), window("0", "0 0 30 2 *", time.Hour, karpenter.Drifted)), want: []string{never, always, open}},
 		{name: "no reason at all", world: func() *world {
 			w := budgeted(3)
@@ -95,25 +100,29 @@ func TestBudgetRules(t *testing.T) {
 		}(), want: []string{inert, open}},
 		{name: "a window without length", world: budgeted(3, window("50%", "", 0), window("0", "@daily", 0)), want: []string{inert, open}},
 		{name: "no limit at night", world: budgeted(20, window("20%", "0 6 * * *", 20*time.Hour, karpenter.Empty)), want: []string{replaced, open},
-			text: []string{"no limit for Empty, Drifted and Underutilized outside", "Empty 2, Drifted 2 and Underutilized 2", "20 nodes", "Empty 4, Drifted unlimited"}},
+			has: details{Values: []string{"Empty 2 Drifted 2 Underutilized 2", "20", "Empty 4 Drifted unlimited"}}},
 		{name: "windows that meet", world: budgeted(20, window("20%", "0 6 * * *", 20*time.Hour), window("30%", "0 2 * * *", 4*time.Hour)), want: []string{open}},
-		{name: "no list is 10%", world: budgeted(20), want: []string{open}, text: []string{"20 nodes", "Empty 2, Drifted 2 and Underutilized 2"}},
-		{name: "an empty list", world: budgeted(3, []karpenter.Budget{}...), want: []string{replaced, open}, text: []string{"no limit for any reason at any time"}},
+		{name: "no list is 10%", world: budgeted(20), want: []string{open}, has: details{Values: []string{"20", "Empty 2 Drifted 2 Underutilized 2"}}},
+		{name: "an empty list", world: budgeted(3, []karpenter.Budget{}...), want: []string{replaced, open}, hasNot: details{Edits: []string{"-.duration=4h0m"}}},
 		{name: "1 of a pool that gives only empty nodes", world: budgeted(3, window("1", "", 0)).edit(func(p *karpenter.NodePool) { p.Spec.Disruption.ConsolidationPolicy = karpenter.WhenEmpty }), want: []string{open}},
 		{name: "1 of one node", world: budgeted(1, window("1", "", 0)), want: []string{open}},
 		{name: "a zone that changes its clock", world: budgeted(7, window("20%", "", 0), window("1", "0 8 * * *", 4*time.Hour)), zone: newYork, want: []string{local, open},
-			text: []string{"1h in America/New_York", "08:00-12:00 UTC, 04:00-08:00 America/New_York"}},
+			has: details{Values: []string{"1h America/New_York", "08:00-12:00 04:00-08:00 America/New_York"}}},
 		{name: "a zone that does not", world: budgeted(7, window("20%", "", 0), window("2", "0 8 * * *", 4*time.Hour)), zone: seoul, want: []string{open}},
-		{name: "NodeClaims that nobody collected", world: func() *world { w := budgeted(7, window("20%", "", 0)); w.Claims = nil; return w }(), want: []string{"budgets-open@a likely"}, text: []string{"20% of nodes", "in progress are unknown"}},
-		{name: "an hour in each hour", world: func() *world { w := budgeted(7, window("1", "@hourly", time.Hour)); w.Claims = nil; return w }(), want: []string{"budgets-open@a likely"}, text: []string{"1 node can", "window never closes"}},
-		{name: "the least of two for nodes that nobody collected", world: func() *world { w := budgeted(7, window("20%", "", 0), window("3", "", 0)); w.Claims = nil; return w }(), want: []string{"budgets-open@a likely"}, text: []string{"lower of 20% and 3 nodes"}},
-		{name: "0 whatever the nodes", world: func() *world { w := budgeted(7, window("0%", "", 0)); w.Nodes = nil; return w }(), want: []string{always}, text: []string{"an unknown number of nodes"}},
+		{name: "NodeClaims that nobody collected", world: func() *world { w := budgeted(7, window("20%", "", 0)); w.Claims = nil; return w }(), want: []string{"budgets-open@a likely"},
+			has: details{Values: []string{"20%"}}, wording: bundletest.InSummary},
+		{name: "an hour in each hour", world: func() *world { w := budgeted(7, window("1", "@hourly", time.Hour)); w.Claims = nil; return w }(), want: []string{"budgets-open@a likely"},
+			has: details{Values: []string{"1"}}},
+		{name: "the least of two for nodes that nobody collected", world: func() *world { w := budgeted(7, window("20%", "", 0), window("3", "", 0)); w.Claims = nil; return w }(), want: []string{"budgets-open@a likely"},
+			has: details{Values: []string{"20% 3"}}},
+		{name: "0 whatever the nodes", world: func() *world { w := budgeted(7, window("0%", "", 0)); w.Nodes = nil; return w }(), want: []string{always},
+			has: details{Values: []string{"0%"}}},
 		{name: "a percentage of unknown nodes beside an open window", world: func() *world {
 			w := budgeted(7, window("10%", "", 0), window("0", "0 2 * * *", 8*time.Hour))
 			w.Nodes = nil
 			return w
 		}(), want: []string{zeroNow, noReasons},
-			text: []string{"0 of an unknown number of nodes", "more than 0", "2026-07-14T10:00:00Z"}, lacks: []string{"never", "over 0 nodes"}},
+			has: details{Values: []string{"0", "2026-07-14T10:00:00Z"}}, wording: bundletest.InSummary},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if c.at.IsZero() {
@@ -128,34 +137,14 @@ func TestBudgetRules(t *testing.T) {
 			if got := spelled(answer.Findings); !slices.Equal(got, c.want) {
 				t.Errorf("got %q, want %q", got, c.want)
 			}
-			checkText(t, answer.Findings, c.text, c.lacks)
+			checkDetails(t, answer.Findings, c.has, c.hasNot)
+			bundletest.CheckWording(t, answer.Findings, c.wording)
 			if unknown := c.world.Claims == nil || c.world.Nodes == nil; unknown == (len(gaps.List()) == 0) || unknown == (len(answer.Timeline) > 0) || unknown == (answer.Budgets[0].Nodes != nil) {
 				t.Errorf("gaps %v, timeline of %d segments, nodes %v", gaps.List(), len(answer.Timeline), answer.Budgets[0].Nodes)
 			}
 			noteData(t, answer.Findings, report.BudgetZeroNow, report.BudgetUsedUp, report.BudgetZeroAlways, report.BudgetInvalid, report.BudgetNeverFires, report.BudgetInert,
 				report.BudgetWithoutReasons, report.BudgetDefaultReplaced, report.BudgetOneBarsMultiNode, report.BudgetLocalTime, report.BudgetsOpen)
 		})
-	}
-}
-
-func checkText(t *testing.T, findings []report.Finding, text, lacks []string) {
-	t.Helper()
-	var all strings.Builder
-	encoder := json.NewEncoder(&all)
-	encoder.SetEscapeHTML(false)
-	if err := encoder.Encode(findings); err != nil {
-		t.Fatal(err)
-	}
-	said := strings.ReplaceAll(all.String(), `\"`, `"`)
-	for _, s := range text {
-		if !strings.Contains(said, s) {
-			t.Errorf("lacks %q: %s", s, said)
-		}
-	}
-	for _, s := range lacks {
-		if strings.Contains(said, s) {
-			t.Errorf("has %q: %s", s, said)
-		}
 	}
 }
 
@@ -231,5 +220,5 @@ func TestBlockingEvents(t *testing.T) {
 		event("NodePool", "a", "DisruptionBlocked", "something else", time.Minute).event("Node", "a", "DisruptionBlocked", karpenter.BudgetEvent(karpenter.Empty), time.Minute)
 	w.Events[0].Count = 41
 	answer, _ := w.read(t).Budgets("a")
-	checkText(t, answer.Findings, []string{"53m ago", "x41"}, []string{"something else", "1m ago"})
+	checkDetails(t, answer.Findings, values("53m", "x41"), values("something", "1m"))
 }

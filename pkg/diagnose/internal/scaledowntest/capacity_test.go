@@ -37,29 +37,29 @@ func TestCapacityFacts(t *testing.T) {
 	}
 	edit := func(w *world, edit func(*world)) *world { edit(w); return w }
 	for _, c := range []struct {
-		name  string
-		world *world
-		want  string
-		text  []string
-		gap   string
+		name   string
+		world  *world
+		want   string
+		values []string
+		gap    string
 	}{
 		{name: "memory decides", world: three().pod("n1", "p", memory("10Gi")).pod("n2", "q", memory("6Gi")).pod("n3", "r", memory("512Mi")), want: "3 nodes, 3 pods, needs 2: 2 requests memory",
-			text: []string{"16.5Gi requested by 3 pods; the largest node leaves 16Gi, the 2 largest 32Gi"}},
+			values: []string{"16.5Gi 3 16Gi 2 32Gi"}},
 		{name: "what DaemonSets leave", world: three().pod("n1", "p", memory("10Gi")).pod("n2", "q", memory("5Gi")).pod("n1", "d1", memory("2Gi"), daemon).pod("n2", "d2", memory("2Gi"), daemon).pod("n3", "d3", memory("2Gi"), daemon),
-			want: "3 nodes, 2 pods, needs 2: 2 requests memory", text: []string{"15Gi requested by 2 pods; the largest node leaves 14Gi, the 2 largest 28Gi", "api:nodes/n1", "leave 14Gi"}},
+			want: "3 nodes, 2 pods, needs 2: 2 requests memory", values: []string{"15Gi 2 14Gi 2 28Gi 14Gi", "nodes/n1"}},
 		{name: "mixed sizes", world: newWorld().pool("a").node("a", "n1", sized("big", "32Gi")).node("a", "n2").pod("n1", "p", memory("20Gi")).pod("n2", "q", memory("15Gi")),
-			want: "2 nodes, 2 pods, needs 2: 2 requests memory", text: []string{"the largest node leaves 32Gi, the 2 largest 48Gi", "{InstanceType:big Nodes:1} {InstanceType:m-4x Nodes:1}"}},
+			want: "2 nodes, 2 pods, needs 2: 2 requests memory", values: []string{"32Gi 2 48Gi", "big m-4x"}},
 		{name: "one that leaves", world: edit(three().pod("n1", "p", memory("10Gi")).pod("n2", "q", memory("10Gi")), func(w *world) {
 			w.Nodes[0].Spec.Taints = []corev1.Taint{{Key: karpenter.DisruptedTaint, Effect: corev1.TaintEffectNoSchedule}}
 		}), want: "2 nodes and 1 leaving, 1 pods, needs 1: 1 requests cpu"},
 		{name: "nothing to move", world: three(), want: "3 nodes, 0 pods, needs 0"},
 		{name: "anti-affinity of a Deployment", world: three().pod("n1", "p", apart).pod("n2", "q", apart).pod("n3", "r", apart), want: "3 nodes, 3 pods, needs 3: 3 anti-affinity Deployment shop/web",
-			text: []string{"3 pods, at most 1 per node; the 2 largest nodes hold 2, the 3 largest 3", "kubernetes.io/hostname, selects app=web"}},
+			values: []string{"3 1 2 2 3 3", "kubernetes.io/hostname app=web"}},
 		{name: "large pods", world: three().pod("n1", "p", memory("9Gi")).pod("n2", "q", memory("9Gi")).pod("n3", "r", memory("9Gi")), want: "3 nodes, 3 pods, needs 3: 3 large pods memory, 2 requests memory",
-			text: []string{"3 pods request 9Gi or more each; the 2 largest nodes take 2, the 3 largest 3"}},
+			values: []string{"3 9Gi 2 2 3 3"}},
 		{name: "two zones", world: edit(three(), func(w *world) { w.Nodes[2].Labels[corev1.LabelTopologyZone] = "zone-b" }).
 			pod("n1", "p", in("zone-a")).pod("n3", "q", in("zone-b")).pod("n3", "r", in("zone-b")), want: "3 nodes, 3 pods, needs 2: 2 node selection topology.kubernetes.io/zone",
-			text: []string{"1 for zone-a (1 pod) + 1 for zone-b (2 pods) = 2"}},
+			values: []string{"1 zone-a 1 + 1 zone-b 2 2"}},
 		{name: "pending pods", world: three().pod("n1", "p").pod("", "q"), want: "3 nodes, 1 pods, needs 1: 1 requests cpu", gap: "placement of pending pods"},
 		{name: "pods not collected", world: edit(three(), func(w *world) { w.Pods = nil }), want: "none", gap: "cluster/pods.json"},
 		{name: "a part of the pods", world: edit(three(), func(w *world) { w.files["gaps.json"] = `[{"path":"cluster/pods.json","reason":"Refused"}]` }), want: "none", gap: "cluster/pods.json"},
@@ -83,8 +83,8 @@ func TestCapacityFacts(t *testing.T) {
 			if got != c.want {
 				t.Errorf("got %q, want %q", got, c.want)
 			}
-			if text := fmt.Sprintf("%+v", answer.Capacity); !containsAll(text, c.text) {
-				t.Errorf("%q\nnot all of\n%q", text, c.text)
+			if text := fmt.Sprintf("%+v", answer.Capacity); !hasValues(strings.ReplaceAll(text, ":", " "), c.values...) {
+				t.Errorf("%q\nnot all of\n%q", text, c.values)
 			}
 			if text := fmt.Sprintf("%+v", gaps.List()); !strings.Contains(text, c.gap) || c.gap == "" && (strings.Contains(text, "cluster/pods") || strings.Contains(text, "pending pods")) {
 				t.Errorf("gaps %s, want %q", text, c.gap)

@@ -30,12 +30,12 @@ func TestDriftLoop(t *testing.T) {
 	checkRules(t, []ruleCase{
 		{name: "an image that was released", world: of(made(48*time.Hour, 47*time.Hour, "AMIDrift"), made(24*time.Hour, 23*time.Hour, "AMIDrift"))},
 		{name: "the successor too", world: of(made(4*time.Hour, time.Hour, "ImageDrift"), made(2*time.Hour, time.Hour, "ImageDrift")), want: []string{loop},
-			text: []string{"y-claim drifted 1h", "(ImageDrift)", "after x-claim", "kubectl describe nodeclaims.karpenter.sh y-claim"}},
+			has: details{Values: []string{"y-claim 1h", "ImageDrift", "x-claim"}, Commands: []string{"kubectl describe nodeclaims.karpenter.sh y-claim"}}},
 		{name: "of the pool", pool: "a", world: of(made(4*time.Hour, time.Hour, "ImageDrift"), made(2*time.Hour, time.Hour, "ImageDrift")), want: []string{loop}},
 		{name: "for another reason", world: of(made(4*time.Hour, time.Hour, "ImageDrift"), made(2*time.Hour, time.Hour, "SubnetDrift"))},
 		{name: "after a longer time", world: of(made(9*time.Hour, time.Hour, "ImageDrift"), made(7*time.Hour, soonDrifted+time.Second, "ImageDrift"))},
 		{name: "made together", world: of(made(2*time.Hour, time.Hour, "ImageDrift"), made(2*time.Hour, time.Hour, "ImageDrift"))},
-		{name: "from birth", world: of(made(20*time.Minute, time.Minute, "ImageDrift")), want: []string{loop}, text: []string{"drifted 1m after"}},
+		{name: "from birth", world: of(made(20*time.Minute, time.Minute, "ImageDrift")), want: []string{loop}, has: details{Values: []string{"1m"}}},
 		{name: "from birth, and perhaps only while it starts", world: of(made(10*time.Minute, time.Minute, "ImageDrift"))},
 		{name: "somebody has changed the pool", world: of(made(20*time.Minute, time.Minute, "NodePoolDrifted"))},
 	}, report.DriftLoop)

@@ -1,9 +1,7 @@
 package scaledowntest
 
 import (
-	"fmt"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -11,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -83,24 +82,27 @@ func TestElsewhereRules(t *testing.T) {
 		return w
 	}
 	for _, c := range []struct {
-		name  string
-		world *world
-		want  []string
-		text  []string
+		name        string
+		world       *world
+		want        []string
+		has, hasNot details
+		wording     bundletest.Wording
 	}{
-		{name: "no room, and a limit", world: full(), want: []string{"pods-fit-nowhere@n1 likely"}, text: []string{"pod shop/p fits on no other node (2 nodes: cpu 2 requested, at most 1300m free)", "exceed spec.limits.cpu of NodePool a",
-			"cpu on n3: 4 allocatable - 2700m requested", "its nodes have 12 of the limit of 8", "Raise spec.limits.cpu of NodePool a to 12 or more"}},
+		{name: "no room, and a limit", world: full(), want: []string{"pods-fit-nowhere@n1 likely"},
+			has: details{Reasons: []report.Reason{"LimitsExceeded"}, Values: []string{"shop/p 2 cpu 2 1300m", "cpu n3 4 2700m", "12 8", "spec.limits.cpu 12"}, Edits: []string{"limits.cpu=12"}}},
 		{name: "room on one", world: edit(full(), func(w *world) { cpus("1")(&w.Pods[2]) })},
 		{name: "a limit that leaves as much as it wants", world: full(limited("cpu", "10"))},
-		{name: "a limit on the number of nodes", world: full(limited("nodes", "2")), want: []string{"pods-fit-nowhere@n1 likely"}, text: []string{"spec.limits.nodes of NodePool a"}},
+		{name: "a limit on the number of nodes", world: full(limited("nodes", "2")), want: []string{"pods-fit-nowhere@n1 likely"},
+			has: details{Reasons: []report.Reason{"LimitsExceeded"}, Values: []string{"spec.limits.nodes"}}},
 		{name: "another pool without a limit", world: full().pool("b")},
 		{name: "another pool with a taint", world: full().pool("b", func(p *karpenter.NodePool) {
 			p.Spec.Template.Spec.Taints = []corev1.Taint{{Key: "only", Value: "db", Effect: corev1.TaintEffectNoSchedule}}
-		}), want: []string{"pods-fit-nowhere@n1 likely"}, text: []string{"spec.limits.cpu of NodePool a"}},
+		}), want: []string{"pods-fit-nowhere@n1 likely"}, has: details{Reasons: []report.Reason{"LimitsExceeded"}, Values: []string{"spec.limits.cpu"}}},
 		{name: "another pool with a taint that new nodes lose", world: full().pool("b", func(p *karpenter.NodePool) {
 			p.Spec.Template.Spec.StartupTaints = []corev1.Taint{{Key: "only", Effect: corev1.TaintEffectNoSchedule}}
 		})},
-		{name: "a static pool beside it", world: full().pool("b", func(p *karpenter.NodePool) { n := int64(3); p.Spec.Replicas = &n }), want: []string{"pods-fit-nowhere@n1 likely"}, text: []string{"spec.limits.cpu of NodePool a"}},
+		{name: "a static pool beside it", world: full().pool("b", func(p *karpenter.NodePool) { n := int64(3); p.Spec.Replicas = &n }), want: []string{"pods-fit-nowhere@n1 likely"},
+			has: details{Reasons: []report.Reason{"LimitsExceeded"}, Values: []string{"spec.limits.cpu"}}},
 		{name: "a node of a static pool", world: full(func(p *karpenter.NodePool) { n := int64(3); p.Spec.Replicas = &n })},
 		{name: "a pool that is not ready", world: full(limited("cpu", "100"), func(p *karpenter.NodePool) {
 			p.Status.Conditions = []metav1.Condition{{Type: "Ready", Status: metav1.ConditionFalse}}
@@ -112,9 +114,9 @@ func TestElsewhereRules(t *testing.T) {
 		{name: "taints and labels, and a limit", world: newWorld().pool("a", limited("nodes", "2")).node("a", "n1").node("a", "n2", tainted("only")).node("a", "n3").node("", "n4").
 			pod("n1", "p", func(p *corev1.Pod) { p.Spec.NodeSelector = map[string]string{karpenter.NodePoolLabel: "a"} }).pod("n3", "q", cpus("3500m")),
 			want: []string{"pods-fit-nowhere@n1 likely"},
-			text: []string{"1 node: cpu 1 requested, at most 500m free; 1 node: node affinity on karpenter.sh/nodepool; 1 node: taint only"}},
+			has:  details{Reasons: []report.Reason{"LimitsExceeded"}, Values: []string{"1 cpu 1 500m 1 karpenter.sh/nodepool 1"}}},
 		{name: "said of a pod that is there", world: full(limited("cpu", "100")).event("Node", "n1", "Unconsolidatable", noSchedule, 5*time.Minute),
-			want: []string{"pods-fit-nowhere@n1 likely"}, text: []string{"Karpenter reported this at 2026-07-14T08:55:00Z", "cpu 2 requested, at most 1300m free"}},
+			want: []string{"pods-fit-nowhere@n1 likely"}, has: details{Reasons: []report.Reason{"InsufficientResource"}, Values: []string{"2026-07-14T08:55:00Z", "cpu 2 1300m"}}},
 		{name: "said of drift", world: full(limited("cpu", "100")).event("NodeClaim", "n1-claim", "DisruptionBlocked", noSchedule, 2*time.Minute), want: []string{"pods-fit-nowhere@n1 likely"}},
 		{name: "said too long ago", world: full(limited("cpu", "100")).event("Node", "n1", "Unconsolidatable", noSchedule, 21*time.Minute)},
 		{name: "said of a pod that is gone", world: full(limited("cpu", "100")).event("Node", "n1", "Unconsolidatable", noOther, 5*time.Minute)},
@@ -123,7 +125,7 @@ func TestElsewhereRules(t *testing.T) {
 			cpus("1")(&w.Pods[2])
 			w.Claims[2].Status.LastPodEventTime = metav1.NewTime(now.Add(-10 * time.Second))
 		}).event("Node", "n1", "Unconsolidatable", noSchedule, 5*time.Minute)},
-		{name: "a volume's zone", world: zones(), want: []string{"volume-zone@n1 likely"}, text: []string{"Volume vol can be attached in zone-a only", "2 nodes: volume affinity on zone", "cpu on n2", "api:persistentvolumes/vol"}},
+		{name: "a volume's zone", world: zones(), want: []string{"volume-zone@n1 likely"}, has: details{Values: []string{"zone-a", "2", "cpu n2", "api:persistentvolumes/vol"}}},
 		{name: "a volume's zone, of a pod that counts for nothing", world: edit(zones(), func(w *world) {
 			w.Pods[0].Annotations = map[string]string{"controller.kubernetes.io/pod-deletion-cost": "-2147483648"}
 		})},
@@ -141,11 +143,12 @@ func TestElsewhereRules(t *testing.T) {
 		})},
 		{name: "a zone that no pool reaches", world: edit(zones(), func(w *world) {
 			w.Pools[0].Spec.Template.Spec.Requirements = []karpenter.Requirement{{NodeSelectorRequirement: corev1.NodeSelectorRequirement{Key: corev1.LabelTopologyZone, Operator: corev1.NodeSelectorOpIn, Values: []string{"zone-b"}}}}
-		}), want: []string{"pods-fit-nowhere@n1 likely", "volume-zone@n1 likely"}, text: []string{"a (volume affinity on zone)"}},
+		}), want: []string{"pods-fit-nowhere@n1 likely", "volume-zone@n1 likely"}, has: details{Reasons: []report.Reason{"VolumeZone"}}},
 		{name: "several new nodes", world: full(limited("cpu", "100")).event("Node", "n1", "Unconsolidatable", "Can't remove without creating 2 candidates", 5*time.Minute),
-			want: []string{"needs-several-replacements@n1 likely"}, text: []string{"would need 2 new nodes", "= 1300m < 2"}},
+			want: []string{"needs-several-replacements@n1 likely"}, has: details{Values: []string{"2"}, Arithmetic: []string{"= 1300m < 2"}}},
 		{name: "several, as the pods prefer to be apart", world: full(limited("cpu", "100")).pod("n1", "q", softly).pod("n1", "r", softly).event("Node", "n1", "Unconsolidatable", "Can't remove without creating 2 candidates", 5*time.Minute),
-			want: []string{"needs-several-replacements@n1 likely"}, text: []string{"spread on kubernetes.io/hostname", "PREFERENCE_POLICY=Ignore"}},
+			want: []string{"needs-several-replacements@n1 likely"},
+			has:  details{Reasons: []report.Reason{"PreferredAntiAffinity"}, Values: []string{"kubernetes.io/hostname", "PREFERENCE_POLICY"}}},
 		{name: "several, an hour ago", world: full(limited("cpu", "100")).event("Node", "n1", "Unconsolidatable", "Can't remove without creating 2 candidates", time.Hour)},
 		{name: "several, and there is room by now", world: edit(full(), func(w *world) { cpus("1")(&w.Pods[2]) }).event("Node", "n1", "Unconsolidatable", "Can't remove without creating 2 candidates", 5*time.Minute)},
 	} {
@@ -155,9 +158,8 @@ func TestElsewhereRules(t *testing.T) {
 			if !slices.Equal(spelled(got), append([]string{}, c.want...)) && len(got)+len(c.want) > 0 {
 				t.Errorf("got %v, want %v", spelled(got), c.want)
 			}
-			if text := fmt.Sprintf("%+v", got); !containsAll(text, c.text) {
-				t.Errorf("%q\nnot all of\n%q", text, c.text)
-			}
+			checkDetails(t, got, c.has, c.hasNot)
+			bundletest.CheckWording(t, got, c.wording)
 			noteData(t, got, codes...)
 		})
 	}
@@ -174,21 +176,18 @@ func TestNoRoomTogether(t *testing.T) {
 	if want := []string{"pods-fit-nowhere@n1 likely"}; !slices.Equal(spelled(full), want) {
 		t.Errorf("a limit: got %v, want %v", spelled(full), want)
 	}
-	if text := fmt.Sprintf("%+v", full); !containsAll(text, []string{"cpu 1 requested, at most 500m free", "Raise spec.limits.cpu of NodePool a to 8"}) {
-		t.Error(text)
-	}
+	checkDetails(t, full, values("cpu 1 500m", "spec.limits.cpu 8"), details{})
 	// One of the pods may get a node of its own.
 	w.Pools[0].Spec.Limits = corev1.ResourceList{"cpu": resource.MustParse("5200m")}
 	if got, want := spelled(codesOf(w.read(t).Node("n1"), report.ShrinkBlockerUnknown, report.PodsFitNowhere)), []string{"shrink-blocker-unknown@n1 likely"}; !slices.Equal(got, want) {
 		t.Errorf("a limit that leaves room for one: got %v, want %v", got, want)
 	}
-	if text := fmt.Sprintf("%+v", got); !containsAll(text, []string{"pod shop/p fits on no other node", "3500m requested by its pods and by those placed earlier = 500m < 1"}) {
-		t.Error(text)
-	}
+	checkDetails(t, got, details{Values: []string{"shop/p"}, Arithmetic: []string{"3500m = 500m < 1"}}, details{})
 }
 
-func containsAll(text string, parts []string) bool {
-	return !slices.ContainsFunc(parts, func(part string) bool { return !strings.Contains(text, part) })
+// hasValues reports whether text has the figures and names of each entry.
+func hasValues(text string, entries ...string) bool {
+	return !slices.ContainsFunc(entries, func(entry string) bool { return !bundletest.HasValues(text, entry) })
 }
 
 func TestThousandths(t *testing.T) {

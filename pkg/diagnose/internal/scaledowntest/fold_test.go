@@ -56,7 +56,7 @@ func TestFold(t *testing.T) {
 		t.Fatalf("one more: %s", names(got))
 	}
 	check.Spell(got)
-	checkText(t, got[2:], []string{"23 other objects of NodePool a", "the 2 listed", "n02, n03, n04, n05, n06, n07 and 17 others", "kubectl noderes explain node n02", "api:nodes/n02", "Node n06 stays."}, []string{"Node n07 stays"})
+	checkDetails(t, got[2:], details{Values: []string{"23 2", "n02 n03 n04 n05 n06 n07 17", "api:nodes/n02", "api:nodes/n06"}, Commands: []string{"kubectl noderes explain node n02"}}, values("api:nodes/n07"))
 
 	// What differs is told, as far as there is room for it.
 	if got := scaledown.FoldFor(pool, alike(report.PDBBlocks, scaledown.MostOfNodes+2, other)); len(got) != scaledown.MostOfNodes+1 || got[scaledown.MostOfNodes].Subject.Name != "a" {
@@ -105,7 +105,7 @@ func TestPoolOfManyNodes(t *testing.T) {
 	if count[report.ConsolidationNever] != 1 || count[report.PodDoNotDisrupt] < 2 {
 		t.Errorf("%v", count)
 	}
-	checkText(t, answer.Findings, []string{"other objects of NodePool a"}, nil)
+	checkDetails(t, answer.Findings, details{Subjects: []string{"NodePool/a"}, Commands: []string{"kubectl noderes explain node"}}, details{})
 }
 
 // Of Karpenter's words the last up to the moment counts.

@@ -24,7 +24,9 @@ func TestBesideDaemon(t *testing.T) {
 			event("Node", "x", "DisruptionBlocked", "Not all pods would schedule, shop/p => unsatisfiable topology constraint for pod affinity, key=kubernetes.io/hostname (x", time.Minute)
 	}
 	checkRules(t, []ruleCase{
-		{name: "of a DaemonSet", world: of("DaemonSet"), want: []string{"pods-fit-nowhere@x likely"}, text: []string{"pod affinity on hostname", "ignores DaemonSet pods"}},
-		{name: "of another kind", world: of("ReplicaSet"), want: []string{"pods-fit-nowhere@x likely"}, text: []string{"pod affinity on hostname in ReplicaSet shop/web-1 a preference"}, lacks: []string{"DaemonSet"}},
+		{name: "of a DaemonSet", world: of("DaemonSet"), want: []string{"pods-fit-nowhere@x likely"},
+			has: details{Reasons: []report.Reason{"UnsatisfiableTopology"}, Values: []string{"hostname", "DaemonSet"}}},
+		{name: "of another kind", world: of("ReplicaSet"), want: []string{"pods-fit-nowhere@x likely"},
+			has: details{Reasons: []report.Reason{"UnsatisfiableTopology"}, Values: []string{"hostname shop/web-1"}}, hasNot: details{Parts: []string{"DaemonSet"}}},
 	}, report.PodsFitNowhere)
 }

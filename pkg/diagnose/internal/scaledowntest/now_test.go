@@ -48,7 +48,7 @@ func TestWindowThatChangesNothing(t *testing.T) {
 		t.Errorf("now %q", a.Now.Text)
 	}
 	i := slices.IndexFunc(a.Findings, func(f report.Finding) bool { return f.Code == report.BudgetInert })
-	if i < 0 || a.Findings[i].Reason != "Undercut" || !containsAll(a.Findings[i].Headline, []string{"of 20%", "10% always"}) {
+	if i < 0 || a.Findings[i].Reason != "Undercut" || !hasValues(a.Findings[i].Headline, "20% 10%") {
 		t.Fatalf("%+v", a.Findings)
 	}
 	const rest = `"path":"/spec/disruption/budgets/1/schedule","value":"0 12 * * *"},{"op":"add","path":"/spec/disruption/budgets/1/duration","value":"20h0m"`

@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -98,11 +99,12 @@ func TestPodDoNotDisrupt(t *testing.T) {
 	const kept = "pod-do-not-disrupt@x proven"
 	checkRules(t, []ruleCase{
 		{name: "true", world: one(protected("true")), want: []string{kept},
-			text: []string{"1 pod with karpenter.sh/do-not-disrupt: shop/p for as long as it has the annotation", "until the annotation or the pod is removed", "api:pods/shop/p",
-				"kubectl -n shop annotate pod p karpenter.sh/do-not-disrupt-", "New pods of ReplicaSet web-1"}},
+			has:     details{Reasons: []report.Reason{"PodAnnotated"}, Values: []string{"1 karpenter.sh/do-not-disrupt shop/p", "api:pods/shop/p", "web-1"}, Commands: []string{"kubectl -n shop annotate pod p karpenter.sh/do-not-disrupt-"}, Cautions: []report.CautionKind{report.CautionPrecondition}},
+			wording: bundletest.InRemedies | bundletest.InSummary},
 		{name: "none", world: one()},
 		{name: "another node's", world: newWorld().pool("a").node("a", "x").node("a", "y").pod("y", "p", protected("true"))},
-		{name: "an orphan needs no template", world: one(protected("true"), orphan), want: []string{kept}, lacks: []string{"pod template"}},
+		{name: "an orphan needs no template", world: one(protected("true"), orphan), want: []string{kept}, has: details{Reasons: []report.Reason{"PodAnnotated"}},
+			hasNot: details{Edits: []string{"annotations.karpenter.sh/do-not-disrupt=null"}}, wording: bundletest.InRemedies},
 		{name: "of a DaemonSet", world: one(protected("true"), owned("apps/v1", "DaemonSet")), want: []string{kept}},
 		{name: "of the kubelet", world: one(protected("true"), owned("v1", "Node")), want: []string{kept}},
 		{name: "that tolerates the taint", world: one(protected("true"), tolerant), want: []string{kept}},
@@ -111,26 +113,33 @@ func TestPodDoNotDisrupt(t *testing.T) {
 		{name: "failed", world: one(protected("true"), phase(corev1.PodFailed))},
 		{name: "terminating", world: one(protected("true"), terminating(time.Second))},
 		{name: "a duration, one second left", world: one(protected("2h"), started(2*time.Hour-time.Second)), want: []string{kept},
-			text: []string{"shop/p until 2026-07-14T09:00:01Z", "block expires at 2026-07-14T09:00:01Z", "start at 2026-07-14T07:00:01Z", "2026-07-14T09:00:01Z, in 1s"}},
+			has: details{Reasons: []report.Reason{"PodAnnotated"}, Values: []string{"shop/p 2026-07-14T09:00:01Z", "2026-07-14T07:00:01Z", "2026-07-14T09:00:01Z 1s"}}},
 		{name: "a duration that has passed this second", world: one(protected("2h"), started(2*time.Hour))},
 		{name: "asked a second before", world: one(protected("2h"), started(2*time.Hour)), at: now.Add(-time.Second), want: []string{kept}},
-		{name: "a duration without a start", world: one(protected("2h"), func(p *corev1.Pod) { p.Status.StartTime = nil }), want: []string{kept}, text: []string{"no start time"}, lacks: []string{"block expires"}},
+		{name: "a duration without a start", world: one(protected("2h"), func(p *corev1.Pod) { p.Status.StartTime = nil }), want: []string{kept},
+			has:     details{Reasons: []report.Reason{"PodAnnotated"}, Evidence: []string{"metadata.annotations[karpenter.sh/do-not-disrupt]=2h"}},
+			wording: bundletest.InEvidence | bundletest.InSummary},
 		{name: "the later of two", world: one(protected("2h"), started(time.Hour)).pod("x", "q", protected("90m"), started(time.Hour)), want: []string{kept},
-			text: []string{"2 pods", "shop/p until 2026-07-14T10:00:00Z and shop/q until 2026-07-14T09:30:00Z", "block expires at 2026-07-14T10:00:00Z"}},
-		{name: "one of two for ever", world: one(protected("2h"), started(time.Hour)).pod("x", "q", protected("true")), want: []string{kept}, lacks: []string{"block expires"}},
+			has: details{Reasons: []report.Reason{"PodAnnotated"}, Values: []string{"2", "shop/p 2026-07-14T10:00:00Z shop/q 2026-07-14T09:30:00Z"}}},
+		{name: "one of two for ever", world: one(protected("2h"), started(time.Hour)).pod("x", "q", protected("true")), want: []string{kept},
+			has: details{Reasons: []report.Reason{"PodAnnotated"}}, wording: bundletest.InSummary},
 		{name: "1.13 knows durations", world: one(protected("2h"), started(time.Hour)), version: "1.13.0", want: []string{kept}},
 		{name: "1.11 does not", world: one(protected("2h"), started(time.Hour)), version: "1.11.0"},
 		{name: "a duration, and nobody knows the version", world: one(protected("2h"), started(time.Hour)), version: "unknown", want: []string{"pod-do-not-disrupt@x likely"}},
 		{name: "true, whatever the version", world: one(protected("true")), version: "unknown", want: []string{kept}},
 		{name: "1.0", world: one(protected("true")), version: "1.0.8", want: []string{kept}},
 		{name: "a grace period forgives drift only", world: newWorld().pool("a").node("a", "x", bounded(time.Hour)).pod("x", "p", protected("true")), want: []string{kept},
-			text: []string{"spec.terminationGracePeriod", `"1h"`, "spec.terminationGracePeriod", "lets drift proceed"}},
+			has: details{Reasons: []report.Reason{"PodAnnotated"}, Evidence: []string{"spec.terminationGracePeriod=1h"}}},
 		{name: "Karpenter's word", world: one(protected("true")).event("Node", "x", "DisruptionBlocked", `Pod has "karpenter.sh/do-not-disrupt" annotation (Pod=shop/p)`, 90*time.Second), want: []string{kept},
-			text: []string{"last seen 1m30s", "only the first blocker"}},
-		{name: "drift goes on", world: edited(bounded(time.Hour), with(karpenter.ConditionDrifted, "True", "AMIDrift", "", time.Hour)).pod("x", "p", protected("true")), want: []string{kept}, text: []string{"drift still replaces", "1h (terminationGracePeriod)"}},
-		{name: "drift does not", world: edited(with(karpenter.ConditionDrifted, "True", "AMIDrift", "", time.Hour)).pod("x", "p", protected("true")), want: []string{kept}, lacks: []string{"drift still replaces"}},
+			has: details{Reasons: []report.Reason{"PodAnnotated"}, Values: []string{"1m30s"}, Evidence: []string{"message"}}},
+		{name: "drift goes on", world: edited(bounded(time.Hour), with(karpenter.ConditionDrifted, "True", "AMIDrift", "", time.Hour)).pod("x", "p", protected("true")), want: []string{kept},
+			has: details{Reasons: []report.Reason{"PodAnnotated"}, Values: []string{"1h terminationGracePeriod"}}},
+		{name: "drift does not", world: edited(with(karpenter.ConditionDrifted, "True", "AMIDrift", "", time.Hour)).pod("x", "p", protected("true")), want: []string{kept},
+			has: details{Reasons: []report.Reason{"PodAnnotated"}}, hasNot: details{Evidence: []string{"spec.terminationGracePeriod"}}},
 		{name: "being deleted", world: edited(deleted(time.Minute)).pod("x", "p", protected("true"))},
-		{name: "of the kubelet, which has it from a file", world: one(protected("true"), owned("v1", "Node")), want: []string{kept}, text: []string{"manifest of static pod shop/p"}, lacks: []string{"kubectl -n", "pod template"}},
+		{name: "of the kubelet, which has it from a file", world: one(protected("true"), owned("v1", "Node")), want: []string{kept},
+			has: details{Reasons: []report.Reason{"PodAnnotated"}, Values: []string{"shop/p", "shop/web-1"}}, hasNot: details{Commands: []string{"kubectl -n"}},
+			wording: bundletest.InRemedies},
 		{name: "a node of nobody", world: newWorld().pool("a").node("", "x").pod("x", "p", protected("true"))},
 		{name: "pods that nobody collected", world: func() *world { w := one(protected("true")); w.Pods = nil; return w }(), gap: "cluster/pods.json"},
 	}, report.PodDoNotDisrupt)
@@ -142,7 +151,7 @@ func TestPodDoNotDisrupt(t *testing.T) {
 	if len(found) != 1 || len(found[0].Because) != scaledown.MostPods || len(found[0].Remedies[0].Edits) != 41 {
 		t.Fatalf("%+v", found)
 	}
-	checkText(t, found, []string{"41 pods", "and 35 others"}, nil)
+	checkDetails(t, found, values("41", "35"), details{})
 }
 
 func TestDoNotDisruptIgnored(t *testing.T) {
@@ -157,17 +166,21 @@ func TestDoNotDisruptIgnored(t *testing.T) {
 		{name: "a duration", world: one(protected("2h"))},
 		{name: "a duration that has passed", world: one(protected("1m"))},
 		{name: "none", world: one()},
-		{name: "yes", world: one(protected("yes")), want: []string{ignored}, text: []string{`neither "true" nor a positive duration: shop/p ("yes")`, "annotate --overwrite pod p karpenter.sh/do-not-disrupt=true"}},
+		{name: "yes", world: one(protected("yes")), want: []string{ignored},
+			has:     details{Reasons: []report.Reason{"PodAnnotated"}, Values: []string{"shop/p"}, Commands: []string{"annotate --overwrite pod p karpenter.sh/do-not-disrupt=true"}},
+			wording: bundletest.InSummary},
 		{name: "True", world: one(protected("True")), want: []string{ignored}},
 		{name: "false", world: one(protected("false")), want: []string{ignored}},
 		{name: "nothing", world: one(protected("")), want: []string{ignored}},
 		{name: "no time", world: one(protected("0s")), want: []string{ignored}},
 		{name: "less than none", world: one(protected("-1h")), want: []string{ignored}},
 		{name: "days are no unit", world: one(protected("7d")), want: []string{ignored}},
-		{name: "a duration before 1.13", world: one(protected("2h")), version: "1.11.0", want: []string{ignored}, text: []string{"does not support durations"}},
+		{name: "a duration before 1.13", world: one(protected("2h")), version: "1.11.0", want: []string{ignored},
+			has: details{Reasons: []report.Reason{"PodAnnotated"}, Values: []string{"2h"}}},
 		{name: "a duration in 1.13", world: one(protected("2h")), version: "1.13.0"},
 		{name: "of a pod that is over", world: one(protected("yes"), phase(corev1.PodFailed))},
-		{name: "a duration on a node", world: onNode("2h"), want: []string{ignored}, text: []string{`the node itself ("2h")`, "valid on a node"}},
+		{name: "a duration on a node", world: onNode("2h"), want: []string{ignored},
+			has: details{Reasons: []report.Reason{"NodeAnnotated"}, Values: []string{"2h"}, Evidence: []string{`metadata.annotations[karpenter.sh/do-not-disrupt]="2h"`}}},
 		{name: "true on a node", world: onNode("true")},
 		{name: "a node of nobody", world: newWorld().pool("a").node("", "x").pod("x", "p", protected("yes"))},
 	}, report.DoNotDisruptIgnored)
@@ -181,25 +194,32 @@ func TestPDBBlocks(t *testing.T) {
 	}
 	checkRules(t, []ruleCase{
 		{name: "all are wanted", world: deployed(one().pdb("b")), want: []string{kept},
-			text: []string{"PodDisruptionBudget shop/b, which allows 0", "(3 of 3 expected pods healthy, 3 desired)", "selects shop/p", "even with every pod healthy",
-				"currentHealthy 3 - desiredHealthy 3 = 0, so disruptionsAllowed is 0; with all 3 expected pods healthy it would be 0", "4 replicas", "kubectl -n shop scale deployment/web --replicas=4",
-				"evaluated with 3 of 3 healthy: 1 eviction allowed", "spec.minAvailable"}},
+			has: details{Reasons: []report.Reason{"InsufficientPods"}, Values: []string{"shop/b 0", "3 3 3", "shop/p", "currentHealthy", "desiredHealthy", "disruptionsAllowed", "4", "3 3 1"}, Arithmetic: []string{"3 - 3 = 0 0 3 0"}, Evidence: []string{"spec.minAvailable"}, Edits: []string{"spec.replicas=4"}, Commands: []string{"kubectl -n shop scale deployment/web --replicas=4"}}},
 		{name: "all are wanted, and an operator says how many there are", world: func() *world {
 			w, yes := deployed(one(func(p *corev1.Pod) { p.Labels["pod-template-hash"] = "1" }).pdb("b")), true
 			w.Deployments[0].OwnerReferences = []metav1.OwnerReference{{APIVersion: "example.com/v1", Kind: "Shop", Name: "main", Controller: &yes}}
 			return w
-		}(), want: []string{kept}, text: []string{"Shop main for 4 replicas", "kubectl -n shop edit shops.example.com main"}, lacks: []string{" scale "}},
+		}(), want: []string{kept},
+			has:    details{Reasons: []report.Reason{"InsufficientPods"}, Values: []string{"4"}, Commands: []string{"kubectl -n shop edit shops.example.com main"}},
+			hasNot: details{Commands: []string{" scale "}}},
 		{name: "one may go", world: one().pdb("b", status(3, 2, 3, 1))},
 		{name: "two pods under one that allows one", world: one().pod("x", "q").pdb("b", status(3, 2, 3, 1))},
-		{name: "one is not healthy", world: one().pdb("b", status(2, 2, 3, 0)), want: []string{kept}, text: []string{"once 1 more pod is healthy", "with all 3 expected pods healthy it would be 1", "UnhealthyPods", "other selected pods"}, lacks: []string{"replicas, one more"}},
-		{name: "two are not", world: one().pdb("b", status(1, 2, 3, 0)), want: []string{kept}, text: []string{"2 more pods are healthy", "currentHealthy 1 - desiredHealthy 2 = -1"}},
-		{name: "evictions under way", world: one().pdb("b", status(3, 2, 3, 0)), want: []string{kept}, text: []string{"evictions in progress"}},
-		{name: "nothing may go", world: one().pdb("b", atMost(0)), want: []string{kept}, text: []string{"regardless of pod health", "spec.maxUnavailable"}},
-		{name: "never counted", world: one().pdb("b", status(0, 0, 0, 0), func(b *policyv1.PodDisruptionBudget) { b.Status.ObservedGeneration = 0 }), want: []string{likely}, text: []string{"never populated"}, lacks: []string{"evaluated with"}},
-		{name: "changed since", world: one().pdb("b", func(b *policyv1.PodDisruptionBudget) { b.Generation = 2 }), want: []string{kept}, text: []string{"older than its spec"}},
+		{name: "one is not healthy", world: one().pdb("b", status(2, 2, 3, 0)), want: []string{kept},
+			has: details{Reasons: []report.Reason{"UnhealthyPods"}, Values: []string{"3 1"}}, hasNot: details{Edits: []string{"spec.replicas=4"}}, wording: bundletest.InSummary},
+		{name: "two are not", world: one().pdb("b", status(1, 2, 3, 0)), want: []string{kept},
+			has: details{Reasons: []report.Reason{"UnhealthyPods"}, Values: []string{"2", "currentHealthy", "desiredHealthy"}, Arithmetic: []string{"1 - 2 = -1"}}},
+		{name: "evictions under way", world: one().pdb("b", status(3, 2, 3, 0)), want: []string{kept}, has: details{Reasons: []report.Reason{"InsufficientPods"}},
+			wording: bundletest.InSummary},
+		{name: "nothing may go", world: one().pdb("b", atMost(0)), want: []string{kept},
+			has: details{Reasons: []report.Reason{"InsufficientPods"}, Evidence: []string{"spec.maxUnavailable"}}},
+		{name: "never counted", world: one().pdb("b", status(0, 0, 0, 0), func(b *policyv1.PodDisruptionBudget) { b.Status.ObservedGeneration = 0 }), want: []string{likely},
+			has: details{Reasons: []report.Reason{"InsufficientPods"}}, wording: bundletest.InRemedies},
+		{name: "changed since", world: one().pdb("b", func(b *policyv1.PodDisruptionBudget) { b.Generation = 2 }), want: []string{kept},
+			has: details{Reasons: []report.Reason{"InsufficientPods"}}, wording: bundletest.InSummary},
 		{name: "another app's", world: one(func(p *corev1.Pod) { p.Labels["app"] = "api" }).pdb("b")},
 		{name: "another namespace's", world: one(func(p *corev1.Pod) { p.Namespace = "bank" }).pdb("b")},
-		{name: "an empty selector", world: one(func(p *corev1.Pod) { p.Labels = nil }).pdb("b", func(b *policyv1.PodDisruptionBudget) { b.Spec.Selector = &metav1.LabelSelector{} }), want: []string{kept}, text: []string{"every pod of its namespace"}},
+		{name: "an empty selector", world: one(func(p *corev1.Pod) { p.Labels = nil }).pdb("b", func(b *policyv1.PodDisruptionBudget) { b.Spec.Selector = &metav1.LabelSelector{} }), want: []string{kept},
+			has: details{Reasons: []report.Reason{"InsufficientPods"}, Evidence: []string{"spec.selector"}}, wording: bundletest.InEvidence},
 		{name: "no selector", world: one().pdb("b", func(b *policyv1.PodDisruptionBudget) { b.Spec.Selector = nil })},
 		{name: "of a DaemonSet", world: one(owned("apps/v1", "DaemonSet")).pdb("b"), want: []string{kept}},
 		{name: "of the kubelet", world: one(owned("v1", "Node")).pdb("b")},
@@ -209,26 +229,39 @@ func TestPDBBlocks(t *testing.T) {
 		{name: "behind do-not-disrupt", world: one(protected("true")).pdb("b"), want: []string{kept}},
 		{name: "protected no longer", world: one(protected("1h"), started(time.Hour)).pdb("b"), want: []string{kept}},
 		{name: "not ready, and that is no matter", world: one(unready).pdb("b", policy(policyv1.AlwaysAllow))},
-		{name: "ready, and that is no matter", world: one().pdb("b", policy(policyv1.AlwaysAllow)), want: []string{kept}, lacks: []string{"AlwaysAllow"}},
-		{name: "not ready", world: one(unready).pdb("b"), want: []string{kept}, text: []string{"AlwaysAllow", "unready pods: shop/p"}},
+		{name: "ready, and that is no matter", world: one().pdb("b", policy(policyv1.AlwaysAllow)), want: []string{kept},
+			has: details{Reasons: []report.Reason{"InsufficientPods"}}, hasNot: details{Parts: []string{"AlwaysAllow"}}},
+		{name: "not ready", world: one(unready).pdb("b"), want: []string{kept},
+			has: details{Reasons: []report.Reason{"InsufficientPods"}, Values: []string{"shop/p"}, Edits: []string{"spec.unhealthyPodEvictionPolicy=AlwaysAllow"}}},
 		{name: "not ready, with a healthy budget", world: one(unready).pdb("b", policy(policyv1.IfHealthyBudget)), want: []string{kept}},
 		{name: "two budgets of two pods", world: one().pod("x", "q", func(p *corev1.Pod) { p.Labels["app"] = "api" }).pdb("b").pdb("c", func(b *policyv1.PodDisruptionBudget) { b.Spec.Selector.MatchLabels["app"] = "api" }),
 			want: []string{kept, kept}},
 		{name: "two budgets in the pool's report", world: one().pod("x", "q", func(p *corev1.Pod) { p.Labels["app"] = "api" }).pdb("b").pdb("c", func(b *policyv1.PodDisruptionBudget) { b.Spec.Selector.MatchLabels["app"] = "api" }),
 			pool: "a", want: []string{kept, kept}},
 		{name: "two on one pod are another matter", world: one().pdb("b").pdb("c")},
-		{name: "in 1.6 the first that allows nothing", world: one().pdb("b", status(4, 3, 4, 1)).pdb("c"), version: "1.6.4", want: []string{kept}, text: []string{"shop/c"}, lacks: []string{"shop/b"}},
-		{name: "a grace period forgives drift only", world: newWorld().pool("a").node("a", "x", bounded(90*time.Second)).pod("x", "p").pdb("b"), want: []string{kept}, text: []string{`"1m30s"`, "lets drift proceed"}},
-		{name: "Karpenter's word", world: one().pdb("b").event("NodeClaim", "x-claim", "DisruptionBlocked", "Pdb prevents pod evictions (PodDisruptionBudget=[shop/b])", time.Minute), want: []string{kept}, text: []string{"last seen 1m ago"}},
-		{name: "its word of another", world: one().pdb("b").event("NodeClaim", "x-claim", "DisruptionBlocked", "Pdb prevents pod evictions (PodDisruptionBudget=[shop/c])", time.Minute), want: []string{kept}, lacks: []string{"last seen"}},
+		{name: "in 1.6 the first that allows nothing", world: one().pdb("b", status(4, 3, 4, 1)).pdb("c"), version: "1.6.4", want: []string{kept},
+			has: details{Reasons: []report.Reason{"InsufficientPods"}, Values: []string{"shop/c"}}, hasNot: details{Parts: []string{"shop/b"}}},
+		{name: "a grace period forgives drift only", world: newWorld().pool("a").node("a", "x", bounded(90*time.Second)).pod("x", "p").pdb("b"), want: []string{kept},
+			has: details{Reasons: []report.Reason{"InsufficientPods"}, Evidence: []string{"spec.terminationGracePeriod=1m30s"}}},
+		{name: "Karpenter's word", world: one().pdb("b").event("NodeClaim", "x-claim", "DisruptionBlocked", "Pdb prevents pod evictions (PodDisruptionBudget=[shop/b])", time.Minute), want: []string{kept},
+			has: details{Reasons: []report.Reason{"InsufficientPods"}, Values: []string{"1m"}}},
+		{name: "its word of another", world: one().pdb("b").event("NodeClaim", "x-claim", "DisruptionBlocked", "Pdb prevents pod evictions (PodDisruptionBudget=[shop/c])", time.Minute), want: []string{kept},
+			has: details{Reasons: []report.Reason{"InsufficientPods"}}, hasNot: details{Evidence: []string{"message"}}},
 		{name: "a node of nobody", world: newWorld().pool("a").node("", "x").pod("x", "p").pdb("b"), want: []string{kept}},
-		{name: "one may be unavailable, and is", world: one().pdb("b", atMost(1), status(2, 2, 3, 0)), want: []string{kept}, text: []string{"once 1 more pod is healthy"}, lacks: []string{" patch "}},
-		{name: "of a pod that nobody makes again", world: one(orphan).pdb("b", status(1, 1, 1, 0)), want: []string{kept}, text: []string{`"maxUnavailable":null,"minAvailable":0`, "evaluated with 1 of 1 healthy: 1 eviction allowed", "integer minAvailable"}, lacks: []string{"replicas, one more", `"maxUnavailable":1`}},
-		{name: "of a DaemonSet, which has no scale", world: one(owned("apps/v1", "DaemonSet")).pdb("b"), want: []string{kept}, text: []string{`"minAvailable":2`}, lacks: []string{"replicas, one more", `"maxUnavailable":1`}},
+		{name: "one may be unavailable, and is", world: one().pdb("b", atMost(1), status(2, 2, 3, 0)), want: []string{kept},
+			has: details{Reasons: []report.Reason{"UnhealthyPods"}, Values: []string{"1"}, Evidence: []string{"spec.maxUnavailable"}}, hasNot: details{Commands: []string{" patch "}}},
+		{name: "of a pod that nobody makes again", world: one(orphan).pdb("b", status(1, 1, 1, 0)), want: []string{kept},
+			has:    details{Reasons: []report.Reason{"InsufficientPods"}, Values: []string{"1 1 1", "minAvailable"}, Commands: []string{`"maxUnavailable":null,"minAvailable":0`}, Cautions: []report.CautionKind{report.CautionNote}},
+			hasNot: details{Edits: []string{"spec.replicas=4", "spec.maxUnavailable=1"}}},
+		{name: "of a DaemonSet, which has no scale", world: one(owned("apps/v1", "DaemonSet")).pdb("b"), want: []string{kept},
+			has:    details{Reasons: []report.Reason{"InsufficientPods"}, Edits: []string{"spec.minAvailable=2"}},
+			hasNot: details{Edits: []string{"spec.replicas=4", "spec.maxUnavailable=1"}}},
 		{name: "that nobody can compute", world: one().pdb("b", atMost(1), status(0, 0, 0, 0), func(b *policyv1.PodDisruptionBudget) {
 			b.Status.Conditions = []metav1.Condition{{Type: "DisruptionAllowed", Status: "False", Reason: "SyncFailed", Message: "jobs.batch does not implement the scale subresource"}}
-		}), want: []string{kept}, text: []string{"SyncFailed", "(jobs.batch does not"}, lacks: []string{"never populated"}},
-		{name: "drift goes on", world: edited(bounded(time.Hour), with(karpenter.ConditionDrifted, "True", "AMIDrift", "", time.Hour)).pod("x", "p").pdb("b"), want: []string{kept}, text: []string{"drift still replaces"}},
+		}), want: []string{kept}, has: details{Reasons: []report.Reason{"SyncFailed"}, Values: []string{"jobs.batch"}},
+			hasNot: details{Reasons: []report.Reason{"InsufficientPods"}}},
+		{name: "drift goes on", world: edited(bounded(time.Hour), with(karpenter.ConditionDrifted, "True", "AMIDrift", "", time.Hour)).pod("x", "p").pdb("b"), want: []string{kept},
+			has: details{Reasons: []report.Reason{"InsufficientPods"}, Values: []string{"1h"}}},
 		{name: "being deleted", world: edited(deleted(time.Minute)).pod("x", "p").pdb("b")},
 		{name: "budgets that nobody collected", world: func() *world { w := one().pdb("b"); w.PDBs = nil; return w }(), gap: "cluster/poddisruptionbudgets.json"},
 		{name: "a selector that nobody can read", world: one().pdb("b").pdb("c", func(b *policyv1.PodDisruptionBudget) {
@@ -242,7 +275,7 @@ func TestSeveralPDBs(t *testing.T) {
 	open := status(4, 3, 4, 1)
 	checkRules(t, []ruleCase{
 		{name: "two that allow one each", world: one().pdb("b", open).pdb("c", open), want: []string{kept},
-			text: []string{"pod shop/p by shop/b and shop/c", "api:poddisruptionbudgets/shop/b", "api:poddisruptionbudgets/shop/c", "kubectl -n shop get poddisruptionbudgets"}},
+			has: details{Values: []string{"shop/p shop/b shop/c", "api:poddisruptionbudgets/shop/b", "api:poddisruptionbudgets/shop/c"}, Commands: []string{"kubectl -n shop get poddisruptionbudgets"}}},
 		{name: "one", world: one().pdb("b", open)},
 		{name: "one of each namespace", world: one().pdb("b", open).pdb("c", open, func(b *policyv1.PodDisruptionBudget) { b.Namespace = "bank" })},
 		{name: "not ready is no matter here", world: one(unready).pdb("b", policy(policyv1.AlwaysAllow)).pdb("c", policy(policyv1.AlwaysAllow)), want: []string{kept}},
@@ -253,20 +286,22 @@ func TestSeveralPDBs(t *testing.T) {
 		{name: "1.11", world: one().pdb("b", open).pdb("c", open), version: "1.11.0", want: []string{kept}},
 		{name: "1.6 has no such rule", world: one().pdb("b", open).pdb("c", open), version: "1.6.4"},
 		{name: "nobody knows the version", world: one().pdb("b", open).pdb("c", open), version: "unknown", want: []string{likely}, gap: "Karpenter's version"},
-		{name: "Karpenter's word", world: one().pdb("b", open).pdb("c", open).event("Node", "x", "DisruptionBlocked", "Eviction does not support multiple PDBs (PodDisruptionBudget(s)=[shop/b shop/c])", time.Minute), want: []string{kept}, text: []string{"last seen 1m ago"}},
+		{name: "Karpenter's word", world: one().pdb("b", open).pdb("c", open).event("Node", "x", "DisruptionBlocked", "Eviction does not support multiple PDBs (PodDisruptionBudget(s)=[shop/b shop/c])", time.Minute), want: []string{kept},
+			has: details{Values: []string{"1m"}}},
 	}, report.SeveralPDBs)
 }
 
 func TestBarePodLost(t *testing.T) {
 	const lost = "bare-pod-lost@x proven"
 	checkRules(t, []ruleCase{
-		{name: "an orphan", world: one(orphan), want: []string{lost}, text: []string{"1 pod on Node x without a controller would be lost with the node: shop/p", "Karpenter disrupts nodes with such pods", "annotate --overwrite pod p karpenter.sh/do-not-disrupt=true"}},
+		{name: "an orphan", world: one(orphan), want: []string{lost},
+			has: details{Values: []string{"1 x shop/p"}, Commands: []string{"annotate --overwrite pod p karpenter.sh/do-not-disrupt=true"}}},
 		{name: "of a ReplicaSet", world: one()},
 		{name: "of the kubelet", world: one(owned("v1", "Node"))},
 		{name: "over", world: one(orphan, phase(corev1.PodSucceeded))},
 		{name: "going", world: one(orphan, terminating(time.Second))},
-		{name: "protected needs no annotation", world: one(orphan, protected("true")), want: []string{lost}, lacks: []string{"annotate"}},
+		{name: "protected needs no annotation", world: one(orphan, protected("true")), want: []string{lost}, hasNot: details{Commands: []string{"annotate"}}},
 		{name: "of nobody's node", world: newWorld().pool("a").node("", "x").pod("x", "p", orphan)},
-		{name: "two", world: one(orphan).pod("x", "q", orphan).pod("x", "r"), want: []string{lost}, text: []string{"2 pods", "shop/p and shop/q"}},
+		{name: "two", world: one(orphan).pod("x", "q", orphan).pod("x", "r"), want: []string{lost}, has: details{Values: []string{"2", "shop/p shop/q"}}},
 	}, report.BarePodLost)
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
@@ -39,11 +40,12 @@ func TestPriceRules(t *testing.T) {
 	}
 	offered := "karpenter_cloudprovider_instance_type_offering_price_estimate{instance_type=\"m-4x\",capacity_type=\"on-demand\",zone=\"zone-a\"} 0.25\n"
 	for _, c := range []struct {
-		name   string
-		world  *world
-		stated disruption.InstanceTypes
-		want   []string
-		text   []string
+		name        string
+		world       *world
+		stated      disruption.InstanceTypes
+		want        []string
+		has, hasNot details
+		wording     bundletest.Wording
 	}{
 		{name: "a price on the node", world: base()},
 		{name: "no price", world: newWorld().pool("a").node("a", "x").pod("x", "p"), want: []string{"price-unknown@x proven"}},
@@ -57,9 +59,11 @@ func TestPriceRules(t *testing.T) {
 		{name: "a price that is stated for every zone", want: []string{"no-cheaper-replacement@x likely"}, world: newWorld().pool("a").node("a", "x").pod("x", "p"), stated: disruption.InstanceTypes{"m-4x": {{Zone: "*", CapacityType: "on-demand"}: 0.1}}},
 		{name: "one of another type", world: newWorld().pool("a").node("a", "x").pod("x", "p"), stated: disruption.InstanceTypes{"c-4x": {{Zone: "*", CapacityType: "on-demand"}: 0.1}}, want: []string{"price-unknown@x proven"}},
 		{name: "a label that is missing", world: newWorld().pool("a").node("a", "x", priced, func(n *corev1.Node, _ *karpenter.NodeClaim) { delete(n.Labels, corev1.LabelTopologyZone) }).pod("x", "p"),
-			want: []string{"missing-price-labels@x proven"}, text: []string{"lacks topology.kubernetes.io/zone"}},
-		{name: "nothing cheaper", world: base().event("Node", "x", "Unconsolidatable", noCheaper, 5*time.Minute), want: []string{"no-cheaper-replacement@x likely"}, text: []string{"last seen 5m", "$0.2 an hour, $146.00 in 730 hours"}},
-		{name: "nothing cheaper, long ago, and never looked at since", world: blockedFor(base().event("Node", "x", "Unconsolidatable", noCheaper, 50*time.Minute), 40*time.Minute), want: []string{"no-cheaper-replacement@x likely"}, text: []string{"at 2026-07-14T08:10:00Z"}},
+			want: []string{"missing-price-labels@x proven"}, has: details{Values: []string{"topology.kubernetes.io/zone"}}},
+		{name: "nothing cheaper", world: base().event("Node", "x", "Unconsolidatable", noCheaper, 5*time.Minute), want: []string{"no-cheaper-replacement@x likely"},
+			has: details{Values: []string{"5m", "$0.2 $146.00 730"}}},
+		{name: "nothing cheaper, long ago, and never looked at since", world: blockedFor(base().event("Node", "x", "Unconsolidatable", noCheaper, 50*time.Minute), 40*time.Minute), want: []string{"no-cheaper-replacement@x likely"},
+			has: details{Values: []string{"2026-07-14T08:10:00Z"}}},
 		{name: "long ago, and it was looked at long after", world: blockedFor(base().event("Node", "x", "Unconsolidatable", noCheaper, 50*time.Minute), 10*time.Minute)},
 		{name: "on the NodeClaim", world: base().event("NodeClaim", "x-claim", "Unconsolidatable", noCheaper, 5*time.Minute), want: []string{"no-cheaper-replacement@x likely"}},
 		{name: "another node's", world: base().event("Node", "y", "Unconsolidatable", noCheaper, 5*time.Minute)},
@@ -75,9 +79,12 @@ func TestPriceRules(t *testing.T) {
 			return w
 		}()},
 		{name: "a candidate since", world: base().event("Node", "x", "Unconsolidatable", noCheaper, 5*time.Minute).event("Node", "x", "ConsolidationCandidate", "Consolidation candidate: delete: [x]", time.Minute)},
-		{name: "too few spot types", world: base().event("Node", "x", "Unconsolidatable", spotFewer+"6", 5*time.Minute), want: []string{"spot-to-spot-barred@x likely"}, text: []string{"6 cheaper", "requires 15"}},
-		{name: "the gate", world: base().event("Node", "x", "Unconsolidatable", spotDisabled, 5*time.Minute), want: []string{"spot-to-spot-barred@x likely"}, text: []string{"SpotToSpotDisabled"}},
-		{name: "a dense node of a Balanced pool", world: balanced(30), want: []string{"balanced-score-below@x likely"}, text: []string{"(0.2 / 0.8) / (31 / 61) = 0.492 < 0.50"}},
+		{name: "too few spot types", world: base().event("Node", "x", "Unconsolidatable", spotFewer+"6", 5*time.Minute), want: []string{"spot-to-spot-barred@x likely"},
+			has: details{Reasons: []report.Reason{"TooFewSpotTypes"}, Values: []string{"6", "15"}}},
+		{name: "the gate", world: base().event("Node", "x", "Unconsolidatable", spotDisabled, 5*time.Minute), want: []string{"spot-to-spot-barred@x likely"},
+			has: details{Reasons: []report.Reason{"SpotToSpotDisabled"}}},
+		{name: "a dense node of a Balanced pool", world: balanced(30), want: []string{"balanced-score-below@x likely"},
+			has: details{Arithmetic: []string{"0.2 / 0.8 / 31 / 61 = 0.492 < 0.50"}}},
 		{name: "an average one", world: balanced(9)},
 		{name: "before Balanced", world: func() *world {
 			w := balanced(30)
@@ -95,7 +102,8 @@ func TestPriceRules(t *testing.T) {
 			if got := spelled(found); !slices.Equal(got, append([]string{}, c.want...)) {
 				t.Errorf("got %q, want %q", got, c.want)
 			}
-			checkText(t, found, c.text, nil)
+			checkDetails(t, found, c.has, c.hasNot)
+			bundletest.CheckWording(t, found, c.wording)
 			noteData(t, found, priceCodes...)
 		})
 	}

@@ -21,12 +21,14 @@ func TestRefused(t *testing.T) {
 	}
 	const gone = "Pdb prevents pod evictions (PodDisruptionBudget=[shop/gone])"
 	checkRules(t, []ruleCase{
-		{name: "silence", world: room(), want: []string{likely}, lacks: []string{"Karpenter reported"}},
+		{name: "silence", world: room(), want: []string{likely}, has: details{Reasons: []report.Reason{"Underutilized"}}, hasNot: details{Evidence: []string{"message"}}},
 		{name: "a budget that is not there", world: room().event("Node", "x", "DisruptionBlocked", gone, 90*time.Second), want: []string{possible},
-			text: []string{"but at 2026-07-14T08:58:30Z Karpenter reported \"" + gone + "\", which the objects do not show", "last seen 1m30s"}},
-		{name: "too long ago", world: room().event("Node", "x", "DisruptionBlocked", gone, 5*time.Minute+time.Second), want: []string{likely}, lacks: []string{"Karpenter reported"}},
+			has: details{Reasons: []report.Reason{"Underutilized"}, Values: []string{"2026-07-14T08:58:30Z [shop/gone]", "1m30s"}}},
+		{name: "too long ago", world: room().event("Node", "x", "DisruptionBlocked", gone, 5*time.Minute+time.Second), want: []string{likely},
+			has: details{Reasons: []report.Reason{"Underutilized"}}, hasNot: details{Evidence: []string{"message"}}},
 		{name: "before it became consolidatable", world: newWorld().pool("a").node("a", "x", quietFor(time.Minute)).event("Node", "x", "DisruptionBlocked", gone, 2*time.Minute), want: []string{likely}},
-		{name: "a pod that would not schedule", world: room().event("NodeClaim", "x-claim", "Unconsolidatable", "Not all pods would schedule, shop/p => exceeds", 4*time.Minute), want: []string{possible}, text: []string{"Not all pods would schedule"}},
+		{name: "a pod that would not schedule", world: room().event("NodeClaim", "x-claim", "Unconsolidatable", "Not all pods would schedule, shop/p => exceeds", 4*time.Minute), want: []string{possible},
+			has: details{Reasons: []report.Reason{"Underutilized"}, Values: []string{"2026-07-14T08:56:00Z"}}},
 		{name: "a nomination that is over", world: room().event("Node", "x", "DisruptionBlocked", "Node is nominated for a pending pod", time.Minute), want: []string{likely}},
 		{name: "pods that are gone", world: newWorld().pool("a").node("a", "x", quiet).event("Node", "x", "Unconsolidatable", noCheaper, 4*time.Minute), want: []string{likely}},
 		{name: "pods that are there", world: newWorld().pool("a").node("a", "x", quiet).pod("x", "p").event("Node", "x", "Unconsolidatable", noCheaper, 4*time.Minute), want: []string{"no-cheaper-replacement@x likely"}},
@@ -43,7 +45,8 @@ func TestRemovedByAutoscaler(t *testing.T) {
 		}).pod("n1", "p", bare)
 	}
 	checkRules(t, []ruleCase{
-		{name: "going", world: tainted(autoscaler.ToBeDeletedTaint), node: "n1", want: []string{"already-disrupting@n1 proven"}, text: []string{"is being removed by the Cluster Autoscaler since 2026-07-14T08:59:00Z (for 1m): it evicts", "spec.taints"}},
+		{name: "going", world: tainted(autoscaler.ToBeDeletedTaint), node: "n1", want: []string{"already-disrupting@n1 proven"},
+			has: details{Values: []string{"2026-07-14T08:59:00Z 1m"}, Evidence: []string{"spec.taints"}}},
 		{name: "a candidate", world: tainted(autoscaler.DeletionCandidateTaint), node: "n1", want: []string{"ca-pod-without-controller@n1 proven"}},
 	}, report.AlreadyDisrupting, report.CAPodWithoutController)
 }

@@ -1,6 +1,7 @@
 package scaledowntest
 
 import (
+	"flag"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,8 +10,23 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
+
+type details = bundletest.Details
+
+var _ = flag.Bool("update", false, "rewrite the golden files")
+
+// checkDetails reports the details that findings lack, or have and should not.
+func checkDetails(t *testing.T, findings []report.Finding, has, hasNot details) {
+	t.Helper()
+	for _, wrong := range bundletest.CheckDetails(findings, has, hasNot) {
+		t.Error(wrong)
+	}
+}
+
+func values(entries ...string) details { return details{Values: entries} }
 
 // ruleCase is a question about node x (or another, or a pool) of a world, and
 // which of some codes a right answer holds.
@@ -21,11 +37,11 @@ type ruleCase struct {
 	pool  string // asked about instead of a node
 	at    time.Time
 	// version is Karpenter's, 1.14.3 unless said; "unknown" is none.
-	version string
-	want    []string
-	text    []string
-	lacks   []string
-	gap     string // part of a gap that the answer leaves
+	version     string
+	want        []string
+	has, hasNot details
+	wording     bundletest.Wording
+	gap         string // part of a gap that the answer leaves
 }
 
 // answer are the findings of some codes.
@@ -68,7 +84,8 @@ func checkRules(t *testing.T, cases []ruleCase, codes ...report.Code) {
 			if got := spelled(found); !slices.Equal(got, append([]string{}, c.want...)) {
 				t.Errorf("got %q, want %q", got, c.want)
 			}
-			checkText(t, found, c.text, c.lacks)
+			checkDetails(t, found, c.has, c.hasNot)
+			bundletest.CheckWording(t, found, c.wording)
 			for _, f := range found {
 				if !strings.HasSuffix(f.Summary, ".") || len(f.Because) == 0 {
 					t.Errorf("%s has %d pieces of evidence: %s", f.Code, len(f.Because), f.Summary)

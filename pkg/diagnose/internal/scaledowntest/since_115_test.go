@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -69,27 +70,37 @@ func TestRepairQueued(t *testing.T) {
 	}
 	cases := []ruleCase{
 		{name: "not ready", world: repaired(ready(10 * time.Minute)), want: []string{likely},
-			text: []string{"(Ready False since 2026-07-14T08:50:00Z)", "repair at 2026-07-14T09:20:00Z", "launches a replacement", "for 10m at most", "no known blocker",
-				"2026-07-14T08:50:00Z + 30m (policy of the AWS provider) = 2026-07-14T09:20:00Z", "env.FEATURE_GATES"}},
-		{name: "for long", world: repaired(ready(40 * time.Minute)), want: []string{likely}, text: []string{"repair since 2026-07-14T08:50:00Z"}},
-		{name: "a dead GPU", world: repaired(unhealthy("AcceleratedHardwareReady", "False", "NvidiaXID79Error", time.Minute)), want: []string{likely}, text: []string{"repair at 2026-07-14T09:09:00Z", "for 5m at most"}},
+			has: details{Values: []string{"Ready False 2026-07-14T08:50:00Z", "2026-07-14T09:20:00Z", "10m"}, Arithmetic: []string{"2026-07-14T08:50:00Z + 30m = 2026-07-14T09:20:00Z"}, Evidence: []string{"env.FEATURE_GATES"}}},
+		{name: "for long", world: repaired(ready(40 * time.Minute)), want: []string{likely}, has: details{Values: []string{"2026-07-14T08:50:00Z", "2026-07-14T08:20:00Z"}}},
+		{name: "a dead GPU", world: repaired(unhealthy("AcceleratedHardwareReady", "False", "NvidiaXID79Error", time.Minute)), want: []string{likely},
+			has: details{Values: []string{"2026-07-14T09:09:00Z", "5m"}}},
 		{name: "a GPU that a reboot mends, with its gate", world: edited(unhealthy("AcceleratedHardwareReady", "False", "NvidiaXID48Error", time.Minute)).controlled(gates, on, "AWS_FEATURE_GATES", "DRAEFA=true,RebootForRepair=true"),
-			want: []string{likely}, text: []string{"PodDisruptionBudgets, for 5m at most", "reboots the instance"}},
-		{name: "without it", world: repaired(unhealthy("AcceleratedHardwareReady", "False", "NvidiaXID48Error", time.Minute)), want: []string{likely}, lacks: []string{"reboots the instance"}},
+			want: []string{likely}, has: details{Values: []string{"5m"}}, wording: bundletest.InSummary},
+		{name: "without it", world: repaired(unhealthy("AcceleratedHardwareReady", "False", "NvidiaXID48Error", time.Minute)), want: []string{likely},
+			wording: bundletest.InSummary},
 		{name: "do-not-repair", world: repaired(ready(time.Hour), noted(karpenter.DoNotRepairAnnotation)).event("Node", "x", "DisruptionBlocked", karpenter.DoNotRepair, time.Minute), want: []string{likely},
-			text: []string{"karpenter.sh/do-not-repair", "DoNotRepair", "kubectl annotate nodes x karpenter.sh/do-not-repair-", "api:events/default/x."}},
-		{name: "do-not-disrupt is nothing to repair", world: repaired(ready(time.Hour), noted(karpenter.DoNotDisruptAnnotation)), want: []string{likely}, text: []string{"no known blocker"}},
-		{name: "nor are pods", world: repaired(ready(time.Hour)).pod("x", "p", func(p *corev1.Pod) { p.Annotations = map[string]string{karpenter.DoNotDisruptAnnotation: "true"} }), want: []string{likely}, text: []string{"no known blocker"}},
-		{name: "a budget of none", world: repaired(ready(time.Hour)).edit(budget("0", karpenter.Unhealthy)), want: []string{likely}, text: []string{"0 for Unhealthy at all times", "BudgetExhausted", "spec.disruption.budgets[0].nodes", "kubectl noderes budgets a"}},
-		{name: "a budget for others", world: repaired(ready(time.Hour)).edit(budget("0", karpenter.Empty, karpenter.Drifted, karpenter.Underutilized)), want: []string{likely}, text: []string{"no known blocker"}},
-		{name: "a budget that another node uses", world: repaired(ready(time.Hour)).node("a", "gone", chosen).edit(budget("1")), want: []string{likely}, text: []string{"1 node for Unhealthy is used up"}},
-		{name: "not initialized, which needs no budget", world: repaired(ready(time.Hour), func(n *corev1.Node, _ *karpenter.NodeClaim) { delete(n.Labels, karpenter.InitializedLabel) }).edit(budget("0")), want: []string{likely}, text: []string{"no known blocker"}},
-		{name: "a third of the pool", world: func() *world { w := crowd(1); return w.node("a", "b").node("a", "c").node("a", "d") }(), want: []string{likely}, text: []string{"TooManyUnhealthy", "2 of 5 nodes are, and 1 may be", "api:events/default/x.", "ceil(20% of 5 nodes) = 1 may be unhealthy, 2 are"}},
-		{name: "a static pool without room", world: repaired(ready(time.Hour)).edit(static("1")), want: []string{likely}, text: []string{"NodeLimitReached", "limit of 1 node", `"limits":{"nodes":"2"}`}},
-		{name: "which lets the node go first", world: edited(ready(time.Hour)).controlled(gates, on+",TerminateFirstRepair=true").edit(static("1")), want: []string{likely}, text: []string{"before its replacement"}},
-		{name: "a static pool with room", world: repaired(ready(time.Hour)).edit(static("2")), want: []string{likely}, text: []string{"no known blocker"}},
+			has: details{Reasons: []report.Reason{"DoNotRepair"}, Values: []string{"api:events/default/x.0"}, Edits: []string{"annotations.karpenter.sh/do-not-repair=null"}, Commands: []string{"kubectl annotate nodes x karpenter.sh/do-not-repair-"}}},
+		{name: "do-not-disrupt is nothing to repair", world: repaired(ready(time.Hour), noted(karpenter.DoNotDisruptAnnotation)), want: []string{likely},
+			wording: bundletest.InSummary},
+		{name: "nor are pods", world: repaired(ready(time.Hour)).pod("x", "p", func(p *corev1.Pod) { p.Annotations = map[string]string{karpenter.DoNotDisruptAnnotation: "true"} }), want: []string{likely},
+			wording: bundletest.InSummary},
+		{name: "a budget of none", world: repaired(ready(time.Hour)).edit(budget("0", karpenter.Unhealthy)), want: []string{likely},
+			has: details{Reasons: []report.Reason{"BudgetExhausted"}, Values: []string{"0 Unhealthy"}, Evidence: []string{"spec.disruption.budgets[0].nodes"}, Commands: []string{"kubectl noderes budgets a"}}},
+		{name: "a budget for others", world: repaired(ready(time.Hour)).edit(budget("0", karpenter.Empty, karpenter.Drifted, karpenter.Underutilized)), want: []string{likely},
+			wording: bundletest.InSummary},
+		{name: "a budget that another node uses", world: repaired(ready(time.Hour)).node("a", "gone", chosen).edit(budget("1")), want: []string{likely},
+			has: details{Reasons: []report.Reason{"BudgetExhausted"}, Values: []string{"1 Unhealthy"}}, wording: bundletest.InSummary},
+		{name: "not initialized, which needs no budget", world: repaired(ready(time.Hour), func(n *corev1.Node, _ *karpenter.NodeClaim) { delete(n.Labels, karpenter.InitializedLabel) }).edit(budget("0")), want: []string{likely},
+			wording: bundletest.InSummary},
+		{name: "a third of the pool", world: func() *world { w := crowd(1); return w.node("a", "b").node("a", "c").node("a", "d") }(), want: []string{likely},
+			has: details{Reasons: []report.Reason{"TooManyUnhealthy"}, Values: []string{"2 5 1", "api:events/default/x.0"}, Arithmetic: []string{"5 = 1 2"}}},
+		{name: "a static pool without room", world: repaired(ready(time.Hour)).edit(static("1")), want: []string{likely},
+			has: details{Reasons: []report.Reason{"NodeLimitReached"}, Values: []string{"1"}, Edits: []string{"limits.nodes=2"}}},
+		{name: "which lets the node go first", world: edited(ready(time.Hour)).controlled(gates, on+",TerminateFirstRepair=true").edit(static("1")), want: []string{likely},
+			wording: bundletest.InSummary},
+		{name: "a static pool with room", world: repaired(ready(time.Hour)).edit(static("2")), want: []string{likely}, wording: bundletest.InSummary},
 		{name: "the gate is off", world: edited(ready(time.Hour)).controlled(gates, "NodeRepair=false")},
-		{name: "nobody knows the gate", world: edited(ready(time.Hour)), want: []string{possible}, text: []string{"if the NodeRepair feature gate"}, gap: "FEATURE_GATES"},
+		{name: "nobody knows the gate", world: edited(ready(time.Hour)), want: []string{possible}, has: details{Values: []string{"NodeRepair"}}, gap: "FEATURE_GATES"},
 		{name: "the old controller", world: edited(ready(time.Hour)).controlled(gates, on, "LEGACY_NODE_REPAIR", "true")},
 		{name: "healthy", world: repaired(unhealthy("Ready", "True", "", time.Hour))},
 		{name: "another provider", world: repaired(ready(time.Hour), func(n *corev1.Node, c *karpenter.NodeClaim) {
@@ -111,8 +122,9 @@ func TestNodeRebooting(t *testing.T) {
 	}
 	fresh := func(n *corev1.Node, _ *karpenter.NodeClaim) { delete(n.Labels, karpenter.InitializedLabel) }
 	checkRules(t, []ruleCase{
-		{name: "drained", version: "1.15.0", world: reboot("RebootRequested"), want: []string{proven}, text: []string{"reboot since 2026-07-14T08:58:00Z (for 2m)", "pods are being evicted", "XID48"}},
-		{name: "restarting", version: "1.15.0", world: reboot("RebootIssued", fresh), want: []string{proven}, text: []string{"Ready within 20m"}},
+		{name: "drained", version: "1.15.0", world: reboot("RebootRequested"), want: []string{proven},
+			has: details{Values: []string{"2026-07-14T08:58:00Z 2m", "AcceleratedHardwareReady/XID48"}}, wording: bundletest.InSummary},
+		{name: "restarting", version: "1.15.0", world: reboot("RebootIssued", fresh), want: []string{proven}, has: details{Values: []string{"Ready 20m"}}},
 		{name: "over", version: "1.15.0", world: edited(with(karpenter.ConditionRebooting, "False", "RebootSucceeded", "", time.Minute)), want: []string{"probably-removable@x possible"}},
 		{name: "going after all", version: "1.15.0", world: reboot("RebootIssued", deleted(time.Minute)), want: []string{"already-disrupting@x proven"}},
 	}, report.NodeRebooting, report.AlreadyDisrupting, report.NodeClaimNotInitialized, report.ShrinkBlockerUnknown, report.ProbablyRemovable)
@@ -132,9 +144,11 @@ func TestNotInitializedSince115(t *testing.T) {
 	}
 	checkRules(t, []ruleCase{
 		{name: "not registered", version: "1.15.0", node: "x-claim", world: said(edited(fresh, unregistered).controlled("FEATURE_GATES", "NodeRepair=true"), "Node isn't initialized nor registered"),
-			want: []string{"nodeclaim-not-initialized@x proven"}, text: []string{"nor registered", "no disruption method applies"}},
-		{name: "registered", version: "1.15.0", world: said(edited(fresh, tainted).controlled("FEATURE_GATES", "NodeRepair=true"), "Node isn't initialized"), want: []string{proven}, text: []string{"api:events/default/x.", "no disruption method except repair"}},
-		{name: "without repair", version: "1.15.0", world: edited(fresh, tainted).controlled("FEATURE_GATES", "NodeRepair=false"), want: []string{proven}, text: []string{"no disruption method applies"}},
+			want: []string{"nodeclaim-not-initialized@x proven"}, has: details{Evidence: []string{"message"}, Edits: []string{"NodeClaim x-claim delete"}}},
+		{name: "registered", version: "1.15.0", world: said(edited(fresh, tainted).controlled("FEATURE_GATES", "NodeRepair=true"), "Node isn't initialized"), want: []string{proven},
+			has: details{Reasons: []report.Reason{"StartupTaintsExist"}, Values: []string{"api:events/default/x.0", "agent:NoSchedule"}}},
+		{name: "without repair", version: "1.15.0", world: edited(fresh, tainted).controlled("FEATURE_GATES", "NodeRepair=false"), want: []string{proven},
+			has: details{Reasons: []report.Reason{"StartupTaintsExist"}}, wording: bundletest.InSummary},
 	}, report.NodeClaimNotInitialized)
 }
 
@@ -147,14 +161,18 @@ func TestStaticDriftAtLimit(t *testing.T) {
 	}
 	const proven = "drift-queued@x proven"
 	checkRules(t, []ruleCase{
-		{name: "full", world: pool("1"), want: []string{proven}, text: []string{"limit of 1 node", "no replacement can be launched", "NodeLimitReached", `{"spec":{"limits":{"nodes":"2"}}}`}},
-		{name: "room", world: pool("2"), want: []string{proven}, text: []string{"new node is ready"}, lacks: []string{"at its limit"}},
-		{name: "full in 1.15, which says so", version: "1.15.0", world: pool("1").event("Node", "x", "DisruptionBlocked", karpenter.StaticAtLimit, time.Minute), want: []string{proven}, text: []string{"no replacement can be launched", "cannot stage a replacement"}},
-		{name: "the node goes first", version: "1.15.0", world: pool("1").controlled("FEATURE_GATES", "TerminateFirstDrift=true"), want: []string{proven}, text: []string{"deletes it before launching"}, lacks: []string{"NodeLimitReached"}},
-		{name: "1.14 knows no such gate", world: pool("1").controlled("FEATURE_GATES", "TerminateFirstDrift=true"), want: []string{proven}, text: []string{"no replacement can be launched"}},
+		{name: "full", world: pool("1"), want: []string{proven},
+			has: details{Reasons: []report.Reason{"NodeLimitReached"}, Values: []string{"1"}, Commands: []string{`{"spec":{"limits":{"nodes":"2"}}}`}}},
+		{name: "room", world: pool("2"), want: []string{proven}, has: details{Values: []string{"2026-07-14T08:00:00Z"}}, hasNot: details{Evidence: []string{"spec.limits.nodes"}}},
+		{name: "full in 1.15, which says so", version: "1.15.0", world: pool("1").event("Node", "x", "DisruptionBlocked", karpenter.StaticAtLimit, time.Minute), want: []string{proven},
+			has: details{Reasons: []report.Reason{"NodeLimitReached"}, Evidence: []string{"message"}}},
+		{name: "the node goes first", version: "1.15.0", world: pool("1").controlled("FEATURE_GATES", "TerminateFirstDrift=true"), want: []string{proven},
+			has: details{Evidence: []string{"spec.limits.nodes"}}, hasNot: details{Reasons: []report.Reason{"NodeLimitReached"}}},
+		{name: "1.14 knows no such gate", world: pool("1").controlled("FEATURE_GATES", "TerminateFirstDrift=true"), want: []string{proven},
+			has: details{Reasons: []report.Reason{"NodeLimitReached"}}},
 		{name: "a pool that makes no nodes", version: "1.15.0", world: pool("1").controlled("FEATURE_GATES", "TerminateFirstDrift=true").edit(func(p *karpenter.NodePool) {
 			p.Status.Conditions = []metav1.Condition{{Type: "Ready", Status: "False"}}
-		}), want: []string{proven}, text: []string{"no replacement can be launched"}},
+		}), want: []string{proven}, has: details{Reasons: []report.Reason{"NodeLimitReached"}}},
 	}, report.DriftQueued)
 }
 
@@ -165,10 +183,11 @@ func TestDeletionCostManaged(t *testing.T) {
 			p.Annotations = map[string]string{corev1.PodDeletionCost: "-2147483648"}
 		}).controlled("FEATURE_GATES", gates)
 	}
-	const free = "evicting its 1 pod has no disruption cost"
 	checkRules(t, []ruleCase{
-		{name: "a wish", version: "1.15.0", world: world("NodeRepair=false"), want: []string{"probably-removable@x possible"}, text: []string{free, "metadata.annotations[controller.kubernetes.io/pod-deletion-cost]"}},
-		{name: "Karpenter's own", version: "1.15.0", world: world("PodDeletionCostManagement=true"), want: []string{"probably-removable@x possible"}, text: []string{"its pod fits on another node"}, lacks: []string{free}},
+		{name: "a wish", version: "1.15.0", world: world("NodeRepair=false"), want: []string{"probably-removable@x possible"},
+			has: details{Reasons: []report.Reason{"Empty"}, Values: []string{"1"}, Evidence: []string{"metadata.annotations[controller.kubernetes.io/pod-deletion-cost]"}}},
+		{name: "Karpenter's own", version: "1.15.0", world: world("PodDeletionCostManagement=true"), want: []string{"probably-removable@x possible"},
+			has: details{Reasons: []report.Reason{"Underutilized"}}, hasNot: details{Reasons: []report.Reason{"Empty"}}},
 	}, report.ProbablyRemovable)
 }
 
@@ -179,7 +198,7 @@ func TestDefaultSpread(t *testing.T) {
 	}
 	const config = "podTopologySpread:\n  defaultConstraints:\n  - {maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: DoNotSchedule}\n"
 	checkRules(t, []ruleCase{
-		{name: "set", version: "1.15.0", world: world(config), want: []string{"shrink-blocker-unknown@x possible"}, text: []string{"default topology spread constraints", "env.SCHEDULER_CONFIG"}},
+		{name: "set", version: "1.15.0", world: world(config), want: []string{"shrink-blocker-unknown@x possible"}, has: details{Evidence: []string{"env.SCHEDULER_CONFIG"}}},
 		{name: "no constraints in it", version: "1.15.0", world: world("podTopologySpread: {}"), want: []string{"probably-removable@x possible"}},
 		{name: "no YAML, with which Karpenter would not start", version: "1.15.0", world: world("{"), want: []string{"probably-removable@x possible"}},
 		{name: "1.14 does not read it", world: world(config), want: []string{"probably-removable@x possible"}},

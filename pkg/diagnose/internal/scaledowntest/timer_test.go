@@ -8,6 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -71,12 +72,12 @@ func TestConsolidateAfterRunning(t *testing.T) {
 	}
 	checkRules(t, []ruleCase{
 		{name: "a second left", world: quiet(29 * time.Second), want: []string{running},
-			text: []string{"consolidatable at 2026-07-14T09:00:01Z, in 1s", "consolidateAfter is 30s", "could not be identified, was at 2026-07-14T08:59:31Z",
-				"2026-07-14T08:59:31Z + 30s = 2026-07-14T09:00:01Z; 2026-07-14T09:00:00Z - 2026-07-14T08:59:31Z = 29s of 30s passed"}},
+			has: details{Values: []string{"2026-07-14T09:00:01Z 1s", "consolidateAfter 30s", "2026-07-14T08:59:31Z"}, Arithmetic: []string{"2026-07-14T08:59:31Z + 30s = 2026-07-14T09:00:01Z 2026-07-14T09:00:00Z - 2026-07-14T08:59:31Z = 29s 30s"}}},
 		{name: "none left", world: quiet(30 * time.Second)},
 		{name: "asked a second before", world: quiet(30 * time.Second), at: now.Add(-time.Second), want: []string{running}},
 		{name: "no time at all", world: quiet(0).edit(after(0))},
-		{name: "no pod event", world: edited(waiting, initialized), want: []string{running}, text: []string{"the node was initialized at 2026-07-14T08:59:50Z", "status.conditions[Initialized]"}},
+		{name: "no pod event", world: edited(waiting, initialized), want: []string{running},
+			has: details{Values: []string{"2026-07-14T08:59:50Z"}, Evidence: []string{"status.conditions[Initialized]"}}},
 		{name: "no pod event, long ago", world: edited(waiting)},
 		{name: "not initialized", world: quiet(time.Second, uninitialized)},
 		{name: "Never", world: quiet(time.Second).edit(never)},
@@ -84,18 +85,29 @@ func TestConsolidateAfterRunning(t *testing.T) {
 		{name: "a pool that nobody collected", world: func() *world { w := quiet(time.Second); w.Pools = nil; return w }(), gap: "cluster/nodepools.karpenter.sh.json"},
 		{name: "going", world: quiet(time.Second, chosen)},
 		{name: "of nobody", world: newWorld().pool("a").node("", "x")},
-		{name: "who reset it", world: quiet(10*time.Second).pod("x", "p", bound(11*time.Second)), want: []string{running}, text: []string{"pod shop/p of ReplicaSet web-1 was bound to the node at 2026-07-14T08:59:50Z", "was bound to the node at 2026-07-14T08:59:49Z"}},
-		{name: "too far apart", world: quiet(10*time.Second).pod("x", "p", bound(13*time.Second)), want: []string{running}, lacks: []string{"shop/p"}},
-		{name: "a pod that ended", world: quiet(10*time.Second).pod("x", "p", job, ended(10*time.Second)), want: []string{running}, text: []string{"pod shop/p of Job report-29401234 (of CronJob report", "(Succeeded)"}},
-		{name: "a pod that was deleted", world: quiet(10*time.Second).pod("x", "p", terminating(10*time.Second)), want: []string{running}, text: []string{"shop/p of ReplicaSet web-1 was deleted"}},
-		{name: "of a DaemonSet it was not", world: quiet(10*time.Second).pod("x", "p", owned("apps/v1", "DaemonSet"), bound(10*time.Second)), want: []string{running}, lacks: []string{"shop/p"}},
-		{name: "of the kubelet it was", world: quiet(10*time.Second).pod("x", "p", owned("v1", "Node"), bound(10*time.Second)), want: []string{running}, text: []string{"shop/p"}},
-		{name: "a condition that says otherwise", world: edited(recorded(10 * time.Second)), want: []string{likely}, text: []string{"Consolidatable condition is still True", "contradicts"}},
-		{name: "a condition of later", world: edited(recorded(10*time.Second), with(karpenter.ConditionConsolidatable, "True", "x", "", -20*time.Second)), want: []string{running}, text: []string{"after the evaluated time"}},
-		{name: "a pool that is never quiet", world: busy(), want: []string{running}, text: []string{"5 known pod events from 2026-07-14T08:58:25Z to 2026-07-14T08:59:45Z was 20s, less than 30s", `"consolidateAfter":"19s"`, "with 19s"}},
-		{name: "no node of the pool is quiet for so long", world: quiet(10*time.Second).node("a", "y", waiting, recorded(9*time.Second)).node("a", "z", waiting, recorded(8*time.Second)), want: []string{running}, text: []string{"all 3 nodes", "shorten consolidateAfter in NodePool a"}},
-		{name: "another node is", world: quiet(10*time.Second).node("a", "y", waiting, recorded(9*time.Second)).node("a", "z", waiting, recorded(time.Hour)), want: []string{running}, lacks: []string{"shorten"}},
-		{name: "a pool that was quiet for as long once", world: busy().pod("x", "old", job, ended(3*time.Minute), bound(125*time.Second)), want: []string{running}, lacks: []string{"less than", `"19s"`}},
+		{name: "who reset it", world: quiet(10*time.Second).pod("x", "p", bound(11*time.Second)), want: []string{running},
+			has: details{Values: []string{"shop/p web-1 2026-07-14T08:59:50Z", "2026-07-14T08:59:49Z"}, Evidence: []string{"status"}}},
+		{name: "too far apart", world: quiet(10*time.Second).pod("x", "p", bound(13*time.Second)), want: []string{running}, hasNot: details{Parts: []string{"shop/p"}}},
+		{name: "a pod that ended", world: quiet(10*time.Second).pod("x", "p", job, ended(10*time.Second)), want: []string{running},
+			has: details{Values: []string{"shop/p report-29401234 CronJob", "Succeeded"}}},
+		{name: "a pod that was deleted", world: quiet(10*time.Second).pod("x", "p", terminating(10*time.Second)), want: []string{running},
+			has: details{Values: []string{"shop/p web-1"}}, wording: bundletest.InSummary},
+		{name: "of a DaemonSet it was not", world: quiet(10*time.Second).pod("x", "p", owned("apps/v1", "DaemonSet"), bound(10*time.Second)), want: []string{running},
+			hasNot: details{Parts: []string{"shop/p"}}},
+		{name: "of the kubelet it was", world: quiet(10*time.Second).pod("x", "p", owned("v1", "Node"), bound(10*time.Second)), want: []string{running},
+			has: details{Values: []string{"shop/p"}}},
+		{name: "a condition that says otherwise", world: edited(recorded(10 * time.Second)), want: []string{likely},
+			has: details{Values: []string{"Consolidatable True"}, Evidence: []string{"status.conditions[Consolidatable]=True"}}},
+		{name: "a condition of later", world: edited(recorded(10*time.Second), with(karpenter.ConditionConsolidatable, "True", "x", "", -20*time.Second)), want: []string{running},
+			has: details{Evidence: []string{"status.conditions[Consolidatable]=True"}}},
+		{name: "a pool that is never quiet", world: busy(), want: []string{running},
+			has: details{Values: []string{"5 2026-07-14T08:58:25Z 2026-07-14T08:59:45Z 20s 30s", "19s"}, Edits: []string{"disruption.consolidateAfter=19s"}}},
+		{name: "no node of the pool is quiet for so long", world: quiet(10*time.Second).node("a", "y", waiting, recorded(9*time.Second)).node("a", "z", waiting, recorded(8*time.Second)), want: []string{running},
+			has: details{Values: []string{"3", "consolidateAfter"}}},
+		{name: "another node is", world: quiet(10*time.Second).node("a", "y", waiting, recorded(9*time.Second)).node("a", "z", waiting, recorded(time.Hour)), want: []string{running},
+			wording: bundletest.InRemedies},
+		{name: "a pool that was quiet for as long once", world: busy().pod("x", "old", job, ended(3*time.Minute), bound(125*time.Second)), want: []string{running},
+			hasNot: details{Edits: []string{"disruption.consolidateAfter=19s"}}, wording: bundletest.InArithmetic},
 	}, report.ConsolidateAfterRunning)
 	checkRules(t, []ruleCase{
 		{name: "a clock that ran out a minute ago, and no condition", world: quiet(90 * time.Second), gap: "condition Consolidatable"},
@@ -115,24 +127,27 @@ func TestPodEventNotRecorded(t *testing.T) {
 	quiet := func(ago time.Duration) *world { return edited(recorded(ago)).edit(after(time.Minute)) }
 	checkRules(t, []ruleCase{
 		{name: "5 s later", world: quiet(30*time.Second).pod("x", "p", bound(25*time.Second)), want: []string{early},
-			text: []string{"becomes consolidatable 5s too early", "pod shop/p was bound to the node at 2026-07-14T08:59:35Z", "recorded 2026-07-14T08:59:30Z", "every 10s",
-				"2026-07-14T08:59:35Z - 2026-07-14T08:59:30Z = 5s", "2026-07-14T09:00:30Z instead of 2026-07-14T09:00:35Z"}},
+			has:     details{Values: []string{"5s", "shop/p 2026-07-14T08:59:35Z", "2026-07-14T08:59:30Z", "10s", "2026-07-14T09:00:30Z 2026-07-14T09:00:35Z"}, Arithmetic: []string{"2026-07-14T08:59:35Z - 2026-07-14T08:59:30Z = 5s"}},
+			wording: bundletest.InSummary},
 		{name: "2 s later", world: quiet(30*time.Second).pod("x", "p", bound(28*time.Second)), want: []string{early}},
 		{name: "1 s is how times are cut", world: quiet(30*time.Second).pod("x", "p", bound(29*time.Second))},
 		{name: "the same", world: quiet(30*time.Second).pod("x", "p", bound(30*time.Second))},
 		{name: "before", world: quiet(30*time.Second).pod("x", "p", bound(40*time.Second))},
-		{name: "9 s later", world: quiet(30*time.Second).pod("x", "p", bound(21*time.Second)), want: []string{early}, text: []string{"every 10s"}},
-		{name: "10 s later is no matter of that", world: quiet(30*time.Second).pod("x", "p", bound(20*time.Second)), want: []string{early}, text: []string{"missed the event"}},
+		{name: "9 s later", world: quiet(30*time.Second).pod("x", "p", bound(21*time.Second)), want: []string{early}, has: details{Values: []string{"10s", "9s"}}},
+		{name: "10 s later is no matter of that", world: quiet(30*time.Second).pod("x", "p", bound(20*time.Second)), want: []string{early},
+			has: details{Values: []string{"2026-07-14T08:59:40Z"}}},
 		{name: "after the moment", world: quiet(30*time.Second).pod("x", "p", bound(-5*time.Second))},
 		{name: "of a DaemonSet", world: quiet(30*time.Second).pod("x", "p", owned("apps/v1", "DaemonSet"), bound(25*time.Second))},
-		{name: "an end", world: quiet(30*time.Second).pod("x", "p", bound(time.Hour), ended(25*time.Second)), want: []string{early}, text: []string{"(Succeeded) at 2026-07-14T08:59:35Z"}},
+		{name: "an end", world: quiet(30*time.Second).pod("x", "p", bound(time.Hour), ended(25*time.Second)), want: []string{early},
+			has: details{Values: []string{"Succeeded 2026-07-14T08:59:35Z"}}},
 		{name: "while the clock has run out too early", world: quiet(61*time.Second).pod("x", "p", bound(59*time.Second)), want: []string{early}},
 		{name: "it is quiet all the same by now", world: quiet(62*time.Second).pod("x", "p", bound(60*time.Second))},
 		{name: "nothing recorded", world: edited().edit(after(time.Minute)).pod("x", "p", bound(25*time.Second))},
 		{name: "consolidateAfter 0s", world: quiet(30*time.Second).pod("x", "p", bound(25*time.Second)).edit(after(0))},
 		{name: "Never", world: quiet(30*time.Second).pod("x", "p", bound(25*time.Second)).edit(never)},
 		{name: "static", world: quiet(30*time.Second).pod("x", "p", bound(25*time.Second)).edit(static(1))},
-		{name: "why it went so early", world: edited(recorded(70*time.Second), deletedFor(10*time.Second)).edit(after(time.Minute)).pod("x", "p", bound(25*time.Second)), want: []string{early}, text: []string{"became consolidatable 45s too early"}},
+		{name: "why it went so early", world: edited(recorded(70*time.Second), deletedFor(10*time.Second)).edit(after(time.Minute)).pod("x", "p", bound(25*time.Second)), want: []string{early},
+			has: details{Values: []string{"45s"}}},
 		{name: "a pod that came after that", world: edited(recorded(70*time.Second), deletedFor(30*time.Second)).edit(after(time.Minute)).pod("x", "p", bound(25*time.Second))},
 		{name: "going", world: edited(recorded(30*time.Second), chosen).edit(after(time.Minute)).pod("x", "p", bound(25*time.Second))},
 	}, report.PodEventNotRecorded)
@@ -149,14 +164,17 @@ func raw(spec string) *world {
 func TestConsolidationNever(t *testing.T) {
 	const off = "consolidation-never@a proven"
 	cases := []ruleCase{
-		{name: "Never", world: edited().edit(never), want: []string{off}, text: []string{"NodePool a", "consolidateAfter is Never", "kubectl patch nodepools.karpenter.sh a", `"value":"Never"`}},
+		{name: "Never", world: edited().edit(never), want: []string{off},
+			has: details{Values: []string{"consolidateAfter Never"}, Evidence: []string{"spec.disruption.consolidateAfter=Never"}, Commands: []string{"kubectl patch nodepools.karpenter.sh a"}}},
 		{name: "a duration", world: edited()},
 		{name: "0s", world: edited().edit(after(0))},
 		{name: "no block at all is 0s", world: raw(`{}`)},
-		{name: "a block without it", world: raw(`{"disruption":{"consolidationPolicy":"WhenEmpty"}}`), want: []string{off}, text: []string{"absent from the stored object", "(absent)"}},
+		{name: "a block without it", world: raw(`{"disruption":{"consolidationPolicy":"WhenEmpty"}}`), want: []string{off},
+			has: details{Evidence: []string{"spec.disruption.consolidateAfter"}}, wording: bundletest.InEvidence | bundletest.InSummary},
 		{name: "a static pool", world: edited().edit(never).edit(static(1))},
 		{name: "replicas before static pools", world: edited().edit(never).edit(static(1)), version: "1.6.4", want: []string{off}},
-		{name: "Karpenter's word", world: edited().edit(never).event("Node", "x", "Unconsolidatable", `NodePool "a" has consolidation disabled`, 3*time.Minute), want: []string{off}, text: []string{"last seen 3m"}},
+		{name: "Karpenter's word", world: edited().edit(never).event("Node", "x", "Unconsolidatable", `NodePool "a" has consolidation disabled`, 3*time.Minute), want: []string{off},
+			has: details{Values: []string{"3m"}}},
 	}
 	checkBoth(t, cases, "a", report.ConsolidationNever)
 	found, _ := ruleCase{world: newWorld().pool("a", never).node("", "x")}.answer(t, report.ConsolidationNever)
@@ -178,18 +196,23 @@ func checkBoth(t *testing.T, cases []ruleCase, pool string, codes ...report.Code
 func TestStaticNodePool(t *testing.T) {
 	const fixed = "static-nodepool@a proven"
 	checkBoth(t, []ruleCase{
-		{name: "replicas", world: edited().node("a", "y").edit(static(2)), want: []string{fixed}, text: []string{"NodePool a is static: spec.replicas is 2 with 2 nodes running", "2 running - 2 replicas: surplus 0; 0 more await replacements", "spec.replicas to 1", `"replicas":1`, "a surplus of 1"}},
+		{name: "replicas", world: edited().node("a", "y").edit(static(2)), want: []string{fixed},
+			has: details{Values: []string{"spec.replicas 2 2", "2 2 0 0", "spec.replicas 1"}, Edits: []string{"spec.replicas=1"}}},
 		{name: "none", world: edited()},
-		{name: "0 is a number too", world: edited().edit(static(0)), want: []string{fixed}, text: []string{"surplus 1", `"replicas":0`}},
-		{name: "one going, one chosen", world: edited().node("a", "y", deleted(time.Minute)).node("a", "z", chosen).edit(static(3)), want: []string{fixed}, text: []string{"with 1 node running", "1 running - 3 replicas: surplus 0; 1 more await replacements"}},
-		{name: "more than it should have", world: edited().node("a", "y").node("a", "z").edit(static(2)), want: []string{fixed}, text: []string{"surplus of 1 is deleted immediately", "a surplus of 2"}},
-		{name: "one awaits its replacement", world: edited().node("a", "y", chosen).edit(static(1)), want: []string{fixed}, text: []string{"surplus 0; 1 more await replacements"}, lacks: []string{"is deleted immediately"}},
+		{name: "0 is a number too", world: edited().edit(static(0)), want: []string{fixed}, has: details{Values: []string{"1"}, Edits: []string{"spec.replicas=0"}},
+			wording: bundletest.InArithmetic},
+		{name: "one going, one chosen", world: edited().node("a", "y", deleted(time.Minute)).node("a", "z", chosen).edit(static(3)), want: []string{fixed},
+			has: details{Values: []string{"1 3 0 1"}}},
+		{name: "more than it should have", world: edited().node("a", "y").node("a", "z").edit(static(2)), want: []string{fixed}, has: details{Values: []string{"1", "2"}},
+			wording: bundletest.InRemedies | bundletest.InSummary},
+		{name: "one awaits its replacement", world: edited().node("a", "y", chosen).edit(static(1)), want: []string{fixed}, has: details{Values: []string{"0 1"}},
+			wording: bundletest.InArithmetic | bundletest.InSummary},
 		{name: "another pool's", world: edited().pool("b", static(1)).node("b", "y")},
 		{name: "1.11", world: edited().edit(static(1)), version: "1.11.0", want: []string{fixed}},
 		{name: "1.6 has none", world: edited().edit(static(1)), version: "1.6.4"},
 	}, "a", report.StaticNodePool)
 	found, _ := ruleCase{pool: "a", world: func() *world { w := edited().edit(static(2)); w.Claims = nil; return w }()}.answer(t, report.StaticNodePool)
-	checkText(t, found, []string{"spec.replicas is 2,"}, []string{"running", "surplus 0"})
+	checkDetails(t, found, details{Evidence: []string{"spec.replicas=2"}}, values("0"))
 }
 
 func TestPolicyWhenEmpty(t *testing.T) {
@@ -199,7 +222,8 @@ func TestPolicyWhenEmpty(t *testing.T) {
 		p.Annotations = map[string]string{"controller.kubernetes.io/pod-deletion-cost": "-134217728"}
 	}
 	cases := []ruleCase{
-		{name: "a pod", world: one().edit(whenEmpty), want: []string{ofNode}, text: []string{"Node x is not empty", "consolidationPolicy WhenEmpty", "1 pod would have to be moved, shop/p", "eviction cost 1)"}},
+		{name: "a pod", world: one().edit(whenEmpty), want: []string{ofNode},
+			has: details{Values: []string{"x", "consolidationPolicy WhenEmpty", "1 shop/p"}, Evidence: []string{"spec.nodeName=x"}}, wording: bundletest.InEvidence},
 		{name: "another policy", world: one()},
 		{name: "no policy is another", world: one().edit(func(p *karpenter.NodePool) { p.Spec.Disruption.ConsolidationPolicy = "" })},
 		{name: "no pod", world: edited().edit(whenEmpty)},
@@ -215,15 +239,17 @@ func TestPolicyWhenEmpty(t *testing.T) {
 		{name: "a static pool", world: one().edit(whenEmpty).edit(static(1))},
 		{name: "going", world: newWorld().pool("a", whenEmpty).node("a", "x", chosen).pod("x", "p")},
 		{name: "of nobody", world: newWorld().pool("a", whenEmpty).node("", "x").pod("x", "p")},
-		{name: "Karpenter's word", world: one().edit(whenEmpty).event("Node", "x", "Unconsolidatable", `NodePool "a" has consolidation policy WhenEmpty, but node is not empty`, time.Minute), want: []string{ofNode}, text: []string{"last seen 1m ago"}},
-		{name: "its word before 1.14", world: one().edit(whenEmpty).event("Node", "x", "Unconsolidatable", `NodePool "a" has non-empty consolidation disabled`, time.Minute), version: "1.11.0", want: []string{ofNode}, text: []string{"last seen 1m ago"}},
+		{name: "Karpenter's word", world: one().edit(whenEmpty).event("Node", "x", "Unconsolidatable", `NodePool "a" has consolidation policy WhenEmpty, but node is not empty`, time.Minute), want: []string{ofNode},
+			has: details{Values: []string{"1m"}}},
+		{name: "its word before 1.14", world: one().edit(whenEmpty).event("Node", "x", "Unconsolidatable", `NodePool "a" has non-empty consolidation disabled`, time.Minute), version: "1.11.0", want: []string{ofNode},
+			has: details{Values: []string{"1m"}}},
 		{name: "pods that nobody collected", world: func() *world { w := one().edit(whenEmpty); w.Pods = nil; return w }(), gap: "cluster/pods.json"},
 	}
 	checkRules(t, cases, report.PolicyWhenEmpty)
 	for i := range cases {
 		cases[i].pool = "a"
 		if len(cases[i].want) > 0 {
-			cases[i].want, cases[i].text = []string{ofPool}, []string{"1 of its 1 node have pods to move: x"}
+			cases[i].want, cases[i].has, cases[i].wording = []string{ofPool}, values("1 1 x"), 0
 		}
 	}
 	t.Run("pool", func(t *testing.T) { checkRules(t, cases, report.PolicyWhenEmpty) })

@@ -1,7 +1,6 @@
 package scaledowntest
 
 import (
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/render"
@@ -70,21 +70,23 @@ func TestVerdict(t *testing.T) {
 	const removable, due, unknown, destination = "probably-removable@x likely", "consolidation-recheck-due@x likely", "shrink-blocker-unknown@x possible", "destination-consolidate-after@x likely"
 	const cannot = "shrink-blocker-unknown@x likely"
 	for _, c := range []struct {
-		name  string
-		world *world
-		at    time.Time
-		o     diagnose.RemovalOptions
-		want  []string
-		text  []string
-		// notText is not in what was found; "" is not looked for.
-		notText string
+		name        string
+		world       *world
+		at          time.Time
+		o           diagnose.RemovalOptions
+		want        []string
+		has, hasNot details
+		wording     bundletest.Wording
 	}{
-		{name: "a place for its pod", world: room(), want: []string{removable}, text: []string{"(shop/p → y)", "NodePool a allow unlimited for Underutilized",
-			"cpu 1, memory 1Gi", "node y: cpu 4 allocatable - 3 requested there = 1, 1 incoming, memory 16Gi allocatable - 1Gi requested there = 15Gi, 1Gi incoming", "consolidatable since 2026-07-14T08:59:30Z"}},
-		{name: "empty", world: empty(Spec(karpenter.Budget{Nodes: "1"})), want: []string{removable}, text: []string{"no pod to move", "NodePool a allow 1 for Empty"}},
+		{name: "a place for its pod", world: room(), want: []string{removable},
+			has: details{Reasons: []report.Reason{"Underutilized"}, Values: []string{"shop/p y", "unlimited Underutilized", "cpu 1 1Gi", "2026-07-14T08:59:30Z"}, Arithmetic: []string{"4 - 3 = 1 1 16Gi - 1Gi = 15Gi 1Gi"}, Evidence: []string{"spec.containers[].resources.requests"}}},
+		{name: "empty", world: empty(Spec(karpenter.Budget{Nodes: "1"})), want: []string{removable},
+			has: details{Reasons: []report.Reason{"Empty"}, Values: []string{"1 Empty"}, Evidence: []string{"spec.disruption.budgets[0].nodes"}}},
 		{name: "empty but for what no room is looked for", world: empty().pod("x", "p", func(p *corev1.Pod) {
 			p.Annotations = map[string]string{corev1.PodDeletionCost: "-134217728"}
-		}), want: []string{removable}, text: []string{"evicting its 1 pod has no disruption cost", "unlimited for Empty", "-134217728"}, notText: "no pod to move"},
+		}), want: []string{removable},
+			has:     details{Reasons: []report.Reason{"Empty"}, Values: []string{"1", "unlimited Empty"}, Evidence: []string{"metadata.annotations[controller.kubernetes.io/pod-deletion-cost]=-134217728"}},
+			wording: bundletest.InSummary},
 		{name: "and for which there is none", world: empty(limited("nodes", "1")).pod("x", "p", func(p *corev1.Pod) {
 			p.Annotations = map[string]string{corev1.PodDeletionCost: "-134217728"}
 		}), want: []string{removable}},
@@ -94,9 +96,10 @@ func TestVerdict(t *testing.T) {
 		}), o: diagnose.RemovalOptions{KarpenterVersion: "1.13.0"}, want: []string{cannot}},
 		{name: "empty since Karpenter's word", world: empty().event("Node", "x", "Unconsolidatable", noCheaper, 10*time.Second), want: []string{removable}},
 		{name: "a pod of two budgets in 1.6, whose drain sticks", world: room().pdb("b", status(4, 3, 4, 1)).pdb("c", status(4, 3, 4, 1)), o: diagnose.RemovalOptions{KarpenterVersion: "1.6.4"}, want: []string{removable},
-			text: []string{"no terminationGracePeriod", "more than one PodDisruptionBudget selects shop/p", "shop/b and shop/c"}},
-		{name: "a pod of one", world: room().pdb("b", status(4, 3, 4, 1)), o: diagnose.RemovalOptions{KarpenterVersion: "1.6.4"}, want: []string{removable}, notText: "its drain"},
-		{name: "what it saves", world: altered(room(), func(w *world) { w.Nodes[0].Labels[scaledown.OwnPriceLabel] = "0.2" }), want: []string{removable}, text: []string{"it costs $0.2 an hour, $146.00 in 730 hours"}},
+			has: details{Reasons: []report.Reason{"Underutilized"}, Values: []string{"terminationGracePeriod", "shop/p", "shop/b shop/c"}, Evidence: []string{"metadata.labels"}}},
+		{name: "a pod of one", world: room().pdb("b", status(4, 3, 4, 1)), o: diagnose.RemovalOptions{KarpenterVersion: "1.6.4"}, want: []string{removable}, wording: bundletest.InSummary},
+		{name: "what it saves", world: altered(room(), func(w *world) { w.Nodes[0].Labels[scaledown.OwnPriceLabel] = "0.2" }), want: []string{removable},
+			has: details{Reasons: []report.Reason{"Underutilized"}, Values: []string{"$0.2 $146.00 730"}}},
 		{name: "the clock has run out and the condition is not there", world: altered(room(), func(w *world) {
 			quietFor(31*time.Second)(nil, &w.Claims[0])
 			quietFor(31*time.Second)(nil, &w.Claims[1])
@@ -105,12 +108,13 @@ func TestVerdict(t *testing.T) {
 		{name: "and was not for minutes", world: altered(room(), func(w *world) {
 			quietFor(3*time.Minute)(nil, &w.Claims[0])
 			w.Claims[0].Status.Conditions = slices.DeleteFunc(w.Claims[0].Status.Conditions, func(c metav1.Condition) bool { return c.Type == karpenter.ConditionConsolidatable })
-		}), want: []string{"probably-removable@x possible"}, text: []string{"Consolidatable condition", "consolidateAfter elapsed at 2026-07-14T08:57:30Z"}},
+		}), want: []string{"probably-removable@x possible"},
+			has: details{Reasons: []report.Reason{"Underutilized"}, Values: []string{"Consolidatable", "consolidateAfter 2026-07-14T08:57:30Z"}}},
 		{name: "left alone for long", world: altered(room(), func(w *world) {
 			for i := range w.Claims {
 				quietFor(40*time.Minute)(nil, &w.Claims[i])
 			}
-		}), want: []string{"probably-removable@x possible"}, text: []string{"since 2026-07-14T08:20:30Z (for 39m30s)", "every 5m"}},
+		}), want: []string{"probably-removable@x possible"}, has: details{Reasons: []report.Reason{"Underutilized"}, Values: []string{"2026-07-14T08:20:30Z 39m30s", "5m"}}},
 		{name: "left alone while a window was open", world: altered(room(Spec(karpenter.Budget{Nodes: "0", Schedule: ptr("0 8 * * *"), Duration: &metav1.Duration{Duration: 55 * time.Minute}})), func(w *world) {
 			for i := range w.Claims {
 				quietFor(40*time.Minute)(nil, &w.Claims[i])
@@ -121,7 +125,8 @@ func TestVerdict(t *testing.T) {
 				quietFor(40*time.Minute)(nil, &w.Claims[i])
 			}
 		}), at: now.Add(time.Hour), want: []string{removable}},
-		{name: "given up a minute ago", world: room().event("Node", "x", "ConsolidationRejected", "Consolidation rejected: delete: [x], reason: churn (savings: $0.10)", 20*time.Second), want: []string{"probably-removable@x possible"}, text: []string{"reason: churn"}},
+		{name: "given up a minute ago", world: room().event("Node", "x", "ConsolidationRejected", "Consolidation rejected: delete: [x], reason: churn (savings: $0.10)", 20*time.Second), want: []string{"probably-removable@x possible"},
+			has: details{Reasons: []report.Reason{"Underutilized"}, Values: []string{"churn"}, Evidence: []string{"message"}}},
 		{name: "no events", world: altered(room(), func(w *world) { w.Events = nil }), want: []string{"probably-removable@x possible"}},
 		{name: "drift may take it too", world: altered(room(), func(w *world) {
 			w.Claims[0].Status.Conditions = append(w.Claims[0].Status.Conditions, metav1.Condition{Type: karpenter.ConditionDrifted, Status: metav1.ConditionTrue, Reason: "AMIDrift"})
@@ -172,42 +177,45 @@ func TestVerdict(t *testing.T) {
 		}), want: []string{removable}},
 
 		{name: "no place on the only other node", world: altered(room(), func(w *world) { cpus("3500m")(&w.Pods[1]) }), want: []string{cannot},
-			text: []string{"pod shop/p fits on no other node (1 node: cpu 1 requested, at most 500m free)", "cheaper node", "4 allocatable - 3500m requested", "= 500m < 1"}},
-		{name: "no place, and an old event", world: altered(room(), func(w *world) { cpus("3500m")(&w.Pods[1]) }).event("Node", "x", "Unconsolidatable", noCheaper, time.Hour), want: []string{cannot}, text: []string{"last seen 1h ago"}},
+			has: details{Values: []string{"shop/p 1 cpu 1 500m", "4 3500m"}, Arithmetic: []string{"= 500m < 1"}}},
+		{name: "no place, and an old event", world: altered(room(), func(w *world) { cpus("3500m")(&w.Pods[1]) }).event("Node", "x", "Unconsolidatable", noCheaper, time.Hour), want: []string{cannot},
+			has: details{Values: []string{"1h"}}},
 		{name: "a spread", world: altered(room(), func(w *world) {
 			w.Pods[0].Spec.TopologySpreadConstraints = []corev1.TopologySpreadConstraint{{MaxSkew: 2, TopologyKey: corev1.LabelHostname, WhenUnsatisfiable: corev1.DoNotSchedule, LabelSelector: &metav1.LabelSelector{MatchLabels: map[string]string{"app": "web"}}}}
-		}), want: []string{"probably-removable@x likely"}, text: []string{"shop/p → y"}},
+		}), want: []string{"probably-removable@x likely"}, has: details{Reasons: []report.Reason{"Underutilized"}, Values: []string{"shop/p y"}}},
 		{name: "a spread that keeps it, which is told", world: altered(room(), func(w *world) {
 			w.Pods[0].Spec.TopologySpreadConstraints = []corev1.TopologySpreadConstraint{{MaxSkew: 1, TopologyKey: corev1.LabelHostname, WhenUnsatisfiable: corev1.DoNotSchedule, LabelSelector: &metav1.LabelSelector{MatchLabels: map[string]string{"app": "web"}}}}
 		}), want: nil},
-		{name: "pods that were not read", world: altered(room(), func(w *world) { w.Pods = nil }), want: []string{unknown}, text: []string{"its pods could not be read"}},
+		{name: "pods that were not read", world: altered(room(), func(w *world) { w.Pods = nil }), want: []string{unknown}, wording: bundletest.InSummary},
 		{name: "pods that were read in part", world: altered(room(), func(w *world) {
 			w.files["gaps.json"] = `[{"path":"cluster/pods.json","reason":"Refused"}]`
-		}), want: []string{unknown}, text: []string{"not all pods could be read"}},
+		}), want: []string{unknown}, wording: bundletest.InSummary},
 		{name: "pods that were not read, and budgets of 0", world: altered(room(Spec(karpenter.Budget{Nodes: "0"})), func(w *world) { w.Pods = nil })},
 		{name: "pods that were not read, and 0 for one reason", world: altered(room(Spec(karpenter.Budget{Nodes: "0", Reasons: []karpenter.Reason{karpenter.Empty}})), func(w *world) { w.Pods = nil }), want: []string{unknown}},
-		{name: "budgets of pods that were not read", world: altered(room(), func(w *world) { w.PDBs = nil }), want: []string{unknown}, text: []string{"the PodDisruptionBudgets", "could not be read"}},
-		{name: "pools that were not read", world: altered(room(), func(w *world) { w.Pools = nil }), want: []string{unknown}, text: []string{"its NodePool", "could not be read"}},
+		{name: "budgets of pods that were not read", world: altered(room(), func(w *world) { w.PDBs = nil }), want: []string{unknown}, wording: bundletest.InSummary},
+		{name: "pools that were not read", world: altered(room(), func(w *world) { w.Pools = nil }), want: []string{unknown},
+			has: details{Values: []string{"consolidateAfter", "consolidationPolicy"}}},
 		{name: "nodes that were read in part", world: altered(empty(Spec(karpenter.Budget{Nodes: "50%"})), func(w *world) {
 			w.files["gaps.json"] = `[{"path":"cluster/nodes.json","reason":"Refused"}]`
-		}), want: []string{unknown}, text: []string{"for Empty cannot be computed"}},
+		}), want: []string{unknown}, has: details{Values: []string{"Empty"}}},
 		{name: "no limit, whatever nodes there are", world: altered(empty(), func(w *world) {
 			w.files["gaps.json"] = `[{"path":"cluster/nodes.json","reason":"Refused"}]`
 		}), want: []string{removable}},
-		{name: "a policy to come", world: room(byPolicy("WhenIdle")), want: []string{unknown}, text: []string{"consolidationPolicy \"WhenIdle\""}},
-		{name: "Balanced without a price", world: room(byPolicy(karpenter.Balanced)), want: []string{unknown}, text: []string{"Balanced", "price, which is not known"}},
+		{name: "a policy to come", world: room(byPolicy("WhenIdle")), want: []string{unknown}, has: details{Values: []string{"consolidationPolicy WhenIdle"}}},
+		{name: "Balanced without a price", world: room(byPolicy(karpenter.Balanced)), want: []string{unknown}, has: details{Values: []string{"Balanced"}}},
 		{name: "a type that is not offered", world: altered(room(), func(w *world) {
 			w.files[scaledown.MetricsFile] = "karpenter_cloudprovider_instance_type_offering_price_estimate{instance_type=\"c-1x\",capacity_type=\"on-demand\",zone=\"zone-a\"} 0.1\n"
-		}), want: []string{unknown}, text: []string{"no instance type m-4x"}},
-		{name: "room only on a node that goes first", world: altered(room().node("a", "e", minute), func(w *world) { cpus("3500m")(&w.Pods[1]) }), want: []string{"probably-removable@x possible"}, text: []string{"using e, which is empty", "Afterwards pod shop/p fits on no other node"}},
-		{name: "and on one that stays empty", world: altered(room(Spec(karpenter.Budget{Nodes: "0", Reasons: []karpenter.Reason{karpenter.Empty}})).node("a", "e", minute), func(w *world) { cpus("3500m")(&w.Pods[1]) }), want: []string{removable}, text: []string{"(shop/p → e)"}},
+		}), want: []string{unknown}, has: details{Values: []string{"m-4x"}}},
+		{name: "room only on a node that goes first", world: altered(room().node("a", "e", minute), func(w *world) { cpus("3500m")(&w.Pods[1]) }), want: []string{"probably-removable@x possible"},
+			has: details{Reasons: []report.Reason{"NeedsEmptyNode"}, Values: []string{"e", "shop/p"}}},
+		{name: "and on one that stays empty", world: altered(room(Spec(karpenter.Budget{Nodes: "0", Reasons: []karpenter.Reason{karpenter.Empty}})).node("a", "e", minute), func(w *world) { cpus("3500m")(&w.Pods[1]) }), want: []string{removable},
+			has: details{Reasons: []report.Reason{"Underutilized"}, Values: []string{"shop/p e"}}},
 		{name: "no clock", world: altered(room(), func(w *world) {
 			w.Claims[0].Status.Conditions = slices.DeleteFunc(w.Claims[0].Status.Conditions, func(c metav1.Condition) bool { return c.Type == karpenter.ConditionInitialized })
-		}), want: []string{unknown}, text: []string{"lacks the condition Initialized"}},
+		}), want: []string{unknown}, has: details{Values: []string{"Initialized"}}},
 
-		{name: "became consolidatable too late", world: late(), want: []string{due}, text: []string{
-			"consolidatable at 2026-07-14T08:59:00Z", "node z", "about 2026-07-14T09:02:00Z, 5m after",
-			"2026-07-14T08:57:00Z + 5m = 2026-07-14T09:02:00Z, and up to 10s", "consolidatable since 2026-07-14T08:57:30Z, and still existed", "(shop/p → y)"}},
+		{name: "became consolidatable too late", world: late(), want: []string{due},
+			has: details{Values: []string{"2026-07-14T08:59:00Z", "z", "2026-07-14T09:02:00Z 5m", "2026-07-14T08:57:30Z", "shop/p y"}, Arithmetic: []string{"2026-07-14T08:57:00Z + 5m = 2026-07-14T09:02:00Z 10s"}}},
 		{name: "a round later", world: late(), at: now.Add(2*time.Minute + 11*time.Second), want: []string{removable}},
 		{name: "a change since", world: late().pod("z", "s", cpus("100m"), func(p *corev1.Pod) {
 			p.Status.Conditions[1].LastTransitionTime = metav1.NewTime(now.Add(-30 * time.Second))
@@ -227,13 +235,14 @@ func TestVerdict(t *testing.T) {
 		{name: "emptiness has its own rounds", world: altered(late(), func(w *world) { w.Pods = w.Pods[1:] }), want: []string{removable}},
 
 		{name: "destinations inside their own clock", world: altered(room(), func(w *world) { quietFor(20*time.Second)(nil, &w.Claims[1]) }), want: []string{destination},
-			text: []string{"1 node that", "y until 2026-07-14T09:00:10Z", `"consolidateAfter":"20s"`, "in 10s"}},
+			has: details{Values: []string{"1", "y 2026-07-14T09:00:10Z", "10s"}, Edits: []string{"disruption.consolidateAfter=20s"}}},
 		{name: "of two pools", world: altered(newWorld().pool("a").pool("b").node("a", "x", minute).node("a", "y", quietFor(20*time.Second)).node("b", "z", quietFor(20*time.Second)).
 			pod("x", "p", cpus("2")).pod("x", "q", cpus("2")).pod("y", "r", cpus("2")).pod("z", "s", cpus("2")), func(*world) {}), want: []string{destination},
-			text: []string{"2 nodes that", "y until 2026-07-14T09:00:10Z and z until"}, notText: "patch"},
-		{name: "quiet for no time", world: altered(room(), func(w *world) { quietFor(0)(nil, &w.Claims[1]) }), want: []string{destination}, notText: "patch"},
+			has: details{Values: []string{"2", "y 2026-07-14T09:00:10Z z"}}, hasNot: details{Commands: []string{"patch"}}},
+		{name: "quiet for no time", world: altered(room(), func(w *world) { quietFor(0)(nil, &w.Claims[1]) }), want: []string{destination}, hasNot: details{Commands: []string{"patch"}}},
 		{name: "of one pool, the shorter", world: newWorld().pool("a").node("a", "x", minute).node("a", "y", quietFor(20*time.Second)).node("a", "z", quietFor(15*time.Second)).
-			pod("x", "p", cpus("2")).pod("x", "q", cpus("2")).pod("y", "r", cpus("2")).pod("z", "s", cpus("2")), want: []string{destination}, text: []string{`"consolidateAfter":"15s"`, "in 10s, the last in 15s"}},
+			pod("x", "p", cpus("2")).pod("x", "q", cpus("2")).pod("y", "r", cpus("2")).pod("z", "s", cpus("2")), want: []string{destination},
+			has: details{Values: []string{"10s 15s"}, Edits: []string{"disruption.consolidateAfter=15s"}}},
 		{name: "before 1.14", world: altered(room(), func(w *world) { quietFor(20*time.Second)(nil, &w.Claims[1]) }), o: diagnose.RemovalOptions{KarpenterVersion: "1.13.0"}, want: []string{removable}},
 		{name: "while its own clock runs longer", world: altered(room(), func(w *world) {
 			quietFor(20*time.Second)(nil, &w.Claims[1])
@@ -254,9 +263,8 @@ func TestVerdict(t *testing.T) {
 			if !slices.Equal(spelled(got), append([]string{}, c.want...)) {
 				t.Errorf("got %v, want %v", spelled(got), c.want)
 			}
-			if text := texts(t, got); !containsAll(text, c.text) || c.notText != "" && strings.Contains(text, c.notText) {
-				t.Errorf("%s\nnot all of\n%q\nor\n%q", text, c.text, c.notText)
-			}
+			checkDetails(t, got, c.has, c.hasNot)
+			bundletest.CheckWording(t, got, c.wording)
 			noteData(t, got, closing...)
 		})
 	}
@@ -301,18 +309,6 @@ func TestLastChange(t *testing.T) {
 	}
 }
 
-// texts are findings as JSON writes them, without its escapes.
-func texts(t *testing.T, findings []report.Finding) string {
-	t.Helper()
-	var out strings.Builder
-	e := json.NewEncoder(&out)
-	e.SetEscapeHTML(false)
-	if err := e.Encode(findings); err != nil {
-		t.Fatal(err)
-	}
-	return strings.ReplaceAll(out.String(), `\"`, `"`)
-}
-
 func ptr[T any](v T) *T { return &v }
 
 // A pool's report has one finding of each verdict.
@@ -333,9 +329,7 @@ func TestVerdictOfPool(t *testing.T) {
 	if want := []string{"probably-removable@a likely", "shrink-blocker-unknown@a possible"}; !slices.Equal(spelled(got), want) {
 		t.Errorf("got %v, want %v", spelled(got), want)
 	}
-	if text := texts(t, got); !containsAll(text, []string{"3 of the 5 nodes of NodePool a", ": e, f and x", "2 of the 5 nodes of NodePool a", ": g and y"}) {
-		t.Errorf("%s", text)
-	}
+	checkDetails(t, got, values("3 5 e f x", "2 5 g y"), details{})
 	// What holds the whole pool is told of the pool.
 	if got := ask(altered(w, func(w *world) { w.Pools[0].Spec.Disruption.Budgets = []karpenter.Budget{{Nodes: "0"}} })); len(got) > 0 {
 		t.Errorf("got %v where nothing may go", spelled(got))
@@ -363,12 +357,7 @@ func TestTextOfManyNodes(t *testing.T) {
 		})
 	}
 	answer, _ := w.read(t).NodePool("a")
-	said := texts(t, answer.Findings)
-	for _, want := range []string{"150 of the 300 nodes", "of NodePool a besides the", "For 75 of the 300 nodes of NodePool a", "The prices of 300 of the 300 nodes"} {
-		if !strings.Contains(said, want) {
-			t.Errorf("no %q", want)
-		}
-	}
+	checkDetails(t, answer.Findings, values("150 300", "75 300", "300 300"), details{})
 	var out strings.Builder
 	if err := render.Text(&out, []report.Report{{Kind: report.NodePoolReport, Metadata: report.Metadata{Name: "a"}, Findings: answer.Findings, Budgets: answer.Budgets}}, render.Style{Width: 120}); err != nil {
 		t.Fatal(err)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -207,5 +208,6 @@ func TestPoolNamesExpiriesInsideAWindow(t *testing.T) {
 		w.Claims[i].Spec.ExpireAfter = karpenter.NillableDuration{Duration: age, Set: true, Text: age.String()}
 	}
 	result, _ := w.read(t).Budgets("a")
-	checkText(t, codesOf(result.Findings, report.BudgetZeroNow), []string{"2 nodes expire before then", "10:00 UTC"}, nil)
+	checkDetails(t, codesOf(result.Findings, report.BudgetZeroNow), values("2", "10:00 UTC"), details{})
+	bundletest.CheckWording(t, codesOf(result.Findings, report.BudgetZeroNow), bundletest.InSummary)
 }

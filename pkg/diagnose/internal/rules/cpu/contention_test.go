@@ -141,7 +141,8 @@ func contentionFamily() bundletest.Family {
 	weight, crowded := "cpu-starved-by-weight@app ", "cpu-shared-pool-crowded@app "
 	return bundletest.Family{Name: "contention", Codes: []report.Code{report.CPUStarvedByWeight, report.CPUSharedPoolCrowded}, Cases: []bundletest.RuleCase{
 		{Name: "BestEffort in a busy pool, exclusive CPUs idle", On: starvedPod, Want: []string{weight + "likely", crowded + "likely"},
-			Text: []string{"77.3%", "1 / (1 + 5 + 8) = 7.1%", "235 / (235 + 100) = 70.1%", "150m", "654m", "mill/nolimit", "mill/two-app", "0,4-5", "8 CPUs − 5 exclusive = 3 shared"}},
+			CauseConfidence: report.Likely, Edits: []string{"requests.cpu=1500m"},
+			Has: details{Values: []string{"77.3%", "150m", "654m", "mill/nolimit", "mill/two-app", "0 4-5"}, Arithmetic: []string{"1 / 1 + 5 + 8 = 7.1%", "235 / 235 + 100 = 70.1%", "8 − 5 = 3"}}},
 		{Name: "the exclusive CPUs are busy too", On: starvedPod, Edit: func(b *bundletest.Bundle) { idle(b, 0) }, Want: []string{weight + "proven"}},
 		{Name: "the container's CPUs are not busy", On: starvedPod, Edit: func(b *bundletest.Bundle) { idle(b, 40, 0, 4, 5) }, Want: nil},
 		{Name: "busy enough", On: starvedPod, Edit: func(b *bundletest.Bundle) { idle(b, 10, 0, 4, 5) }, Want: []string{weight + "proven"}},
@@ -170,7 +171,7 @@ func contentionFamily() bundletest.Family {
 			b.CPU("app", bundletest.CPUCounts{}, bundletest.Counts(380, 30, 2_000_000, 25_000_000))
 			b.Put("app", "cpu.stat.local", "throttled_usec 1000")
 			b.Inherits("app", 2_000_000)
-		}, Want: []string{weight + "proven"}, Text: []string{"for a quota 5.2% at most", "+30 in the sample: throttled periods"}},
+		}, Want: []string{weight + "proven"}, CauseConfidence: report.Proven, Edits: []string{"requests.cpu=1400m"}, Has: details{Values: []string{"5.2%", "+30"}}},
 		{Name: "throttled longer than it waits for others", On: starvedPod, Edit: func(b *bundletest.Bundle) {
 			idle(b, 0)
 			b.Put("app", "cpu.max", "300000 100000")
@@ -222,19 +223,21 @@ func contentionFamily() bundletest.Family {
 			for k := range 2 {
 				delete(b.Files, b.File(k, "/system.slice", "cpu.stat"))
 			}
-		}, Want: []string{weight + "likely"}, Text: []string{"235 / (235 + 100) = 70.1%, if all siblings run: how much they use was not read"}},
+		}, Want: []string{weight + "likely"}, CauseConfidence: report.Likely, Edits: []string{"requests.cpu=1500m"},
+			Has: details{Values: []string{"5%"}, Arithmetic: []string{"235 / 235 + 100 = 70.1%"}, Evidence: []string{"cpu0,4-5"}}},
 		{Name: "a sibling's weight is not known", On: starvedPod, Edit: func(b *bundletest.Bundle) {
 			idle(b, 0)
 			for k := range 2 {
 				delete(b.Files, b.File(k, "/system.slice", "cpu.weight"))
 			}
-		}, Want: []string{weight + "likely"}, Lacks: []string{"system.slice with"}},
+		}, Want: []string{weight + "likely"}, CauseConfidence: report.Likely, Edits: []string{"requests.cpu=1500m"}, HasNot: details{Values: []string{"system.slice"}}},
 		{Name: "a bug report's files: its own counters and the weights", On: starvedPod, Edit: func(b *bundletest.Bundle) {
 			delete(b.Files, "gaps.json")
 			maps.DeleteFunc(b.Files, func(file, _ string) bool {
 				return strings.Contains(file, "/sys/fs/cgroup/") && !strings.Contains(file, b.Dir("app")) && path.Base(file) != "cpu.weight"
 			})
-		}, Want: []string{weight + "likely", crowded + "likely"}, Text: []string{"while all its siblings run", "1 / (1 + 5 + 8 + 8) = 4.5%"}},
+		}, Want: []string{weight + "likely", crowded + "likely"}, CauseConfidence: report.Possible, Edits: []string{"requests.cpu=1500m"},
+			Has: details{Arithmetic: []string{"1 / 1 + 5 + 8 + 8 = 4.5%"}}},
 		{Name: "its own weight was not read", On: starvedPod, Edit: func(b *bundletest.Bundle) {
 			idle(b, 0)
 			b.Drop(bundletest.QosGroup, "cpu.weight")
@@ -243,16 +246,17 @@ func contentionFamily() bundletest.Family {
 			idle(b, 0)
 			b.Put(bundletest.QosGroup, "cpu.idle", "1")
 			b.Put(bundletest.QosGroup, "cpu.weight", "0")
-		}, Want: []string{weight + "proven"}, Text: []string{"cpu.idle", "0 / (0 + 5 + 8) = 0%"}},
+		}, Want: []string{weight + "proven"}, CauseConfidence: report.Proven, Has: details{Parts: []string{"cpu.idle"}, Arithmetic: []string{"0 / 0 + 5 + 8 = 0%"}}},
 		{Name: "a heavy neighbour on CPUs of its own does not count", On: starvedPod, Edit: func(b *bundletest.Bundle) {
 			idle(b, 0)
 			usesCPUs(b, 4, otherDir(b, "wide", ""), otherDir(b, "wide", "app"))
-		}, Want: []string{weight + "proven"}, Text: []string{"1 / (1 + 5 + 8)"}, Lacks: []string{"mill/wide"}},
+		}, Want: []string{weight + "proven"}, CauseConfidence: report.Proven, Edits: []string{"requests.cpu=1500m"}, Has: details{Values: []string{"1 1 5 8", "5%"}},
+			HasNot: details{Parts: []string{"mill/wide"}}},
 		{Name: "a heavy neighbour on the same CPUs", On: starvedPod, Edit: func(b *bundletest.Bundle) {
 			idle(b, 0)
 			usesCPUs(b, 1, otherDir(b, "huge", ""), otherDir(b, "huge", "app"))
 			write(b, otherDir(b, "huge", ""), "cpu.weight", "157")
-		}, Want: []string{weight + "proven"}, Text: []string{"1 / (1 + 5 + 157 + 8)", "mill/huge"}},
+		}, Want: []string{weight + "proven"}, CauseConfidence: report.Proven, Edits: []string{"requests.cpu=1500m"}, Has: details{Values: []string{"1 1 5 157 8", "mill/huge"}}},
 		{Name: "it fills its CPUs itself", On: starvedPod, Edit: func(b *bundletest.Bundle) {
 			idle(b, 0)
 			usesCPUs(b, 2.8, "/kubepods.slice", b.Dir(bundletest.QosGroup), b.Dir(bundletest.PodGroup), b.Dir("app"))
@@ -267,12 +271,13 @@ func contentionFamily() bundletest.Family {
 			b.Put("app", "cpuset.cpus.effective", "0-7")
 			b.Config(map[string]any{"cpuManagerPolicy": "none"})
 			b.ForgetKnown(b.Root("var/lib/kubelet/cpu_manager_state"))
-		}, Want: []string{weight + "proven"}, Text: []string{"× 8 CPUs"}},
+		}, Want: []string{weight + "proven"}, CauseConfidence: report.Proven, Edits: []string{"requests.cpu=1500m"},
+			Has: details{Values: []string{"8"}, Evidence: []string{"cpu0-7"}}},
 
 		{Name: "one reading, long pressure", On: starvedPod, Edit: func(b *bundletest.Bundle) {
 			b.Put("app", "cpu.pressure", "some avg10=70.00 avg60=65.00 avg300=60.00 total=100\nfull avg10=0.00 avg60=0.00 avg300=0.00 total=0")
 			b.OneReading()
-		}, Want: []string{weight + "likely"}, Text: []string{"60%", "the last minute"}},
+		}, Want: []string{weight + "likely"}, CauseConfidence: report.Possible, Has: details{Values: []string{"60%"}}},
 		{Name: "one reading, a short peak", On: starvedPod, Edit: func(b *bundletest.Bundle) {
 			b.Put("app", "cpu.pressure", "some avg10=70.00 avg60=65.00 avg300=6.00 total=100\nfull avg10=0.00 avg60=0.00 avg300=0.00 total=0")
 			b.OneReading()
@@ -282,17 +287,17 @@ func contentionFamily() bundletest.Family {
 			b.OneReading()
 		}, Want: nil},
 
-		{Name: "equals on a pool that is too small", On: starvedPod, Edit: evenly, Want: []string{crowded + "proven"}, Text: []string{"4189m of 5 CPUs"}},
+		{Name: "equals on a pool that is too small", On: starvedPod, Edit: evenly, Want: []string{crowded + "proven"}, Has: details{Values: []string{"4189m 5", "1-3"}}},
 		{Name: "equals, and no CPU idle", On: starvedPod, Edit: func(b *bundletest.Bundle) {
 			evenly(b)
 			idle(b, 0)
-		}, Want: []string{weight + "proven"}, Text: []string{"235 / (235 + 235) = 50%"}},
+		}, Want: []string{weight + "proven"}, CauseConfidence: report.Proven, Edits: []string{"requests.cpu=2200m"}, Has: details{Arithmetic: []string{"235 / 235 + 235 = 50%"}}},
 		{Name: "it fills the pool, exclusive CPUs idle", On: starvedPod, Edit: func(b *bundletest.Bundle) {
 			alone(b)
 			usesCPUs(b, 2.9, "/kubepods.slice", b.Dir(bundletest.QosGroup), b.Dir(bundletest.PodGroup), b.Dir("app"))
 		}, Want: []string{crowded + "likely"}},
 		{Name: "requests beyond the pool", On: starvedPod, Edit: overbooked, Want: []string{crowded + "proven"},
-			Text: []string{"8 CPUs − 5 exclusive = 3 shared", "4 CPUs + 200m", "= 4430m, more than 3 CPUs"}},
+			Has: details{Values: []string{"4 200m"}, Arithmetic: []string{"8 − 5 = 3", "= 4430m 3"}}},
 		{Name: "requests of just the pool", On: starvedPod, Edit: func(b *bundletest.Bundle) {
 			other(b, "nolimit").Spec.Containers[0].Resources.Requests[corev1.ResourceCPU] = resource.MustParse("2570m")
 			other(b, "nolimit").Status.ContainerStatuses[0].AllocatedResources = nil
@@ -316,10 +321,11 @@ func contentionFamily() bundletest.Family {
 			b.Drop("app", "cpu.pressure")
 		}, Want: nil},
 		{Name: "requests beyond the pool of others, owned CPUs", On: widePod, Edit: overbooked, Want: nil},
-		{Name: "requests beyond the pool: the node", On: starvedPod, Node: true, Edit: overbooked, Want: []string{"cpu-shared-pool-crowded@ proven"}, Text: []string{"4430m"}},
+		{Name: "requests beyond the pool: the node", On: starvedPod, Node: true, Edit: overbooked, Want: []string{"cpu-shared-pool-crowded@ proven"},
+			Has: details{Values: []string{"4430m"}}},
 		{Name: "a pod-level request beyond the pool", On: starvedPod, Node: true, Edit: func(b *bundletest.Bundle) {
 			other(b, "nolimit").Spec.Resources = &corev1.ResourceRequirements{Requests: bundletest.Amounts("cpu", "3")}
-		}, Want: []string{"cpu-shared-pool-crowded@ proven"}, Text: []string{"pod-level request 3"}},
+		}, Want: []string{"cpu-shared-pool-crowded@ proven"}, Has: details{Values: []string{"3", "3430m"}, Evidence: []string{"resources.requests.cpu"}}},
 		{Name: "requests within the pool: the node", On: starvedPod, Node: true, Want: nil},
 		{Name: "requests of refused and finished pods do not count", On: starvedPod, Node: true, Edit: func(b *bundletest.Bundle) {
 			other(b, "four").Spec.Containers[0].Resources.Requests = bundletest.Amounts("cpu", "64")

@@ -26,9 +26,10 @@ func cpuFloorFamily() bundletest.Family {
 	return bundletest.Family{Name: "the floor of limits", Codes: []report.Code{report.CPULimitBelowFloor}, Cases: []bundletest.RuleCase{
 		{Name: "50m", On: bundletest.ThrottledPod, Want: nil},
 		{Name: "10m", On: bundletest.ThrottledPod, Edit: limit("10m", "1000 100000"), Want: nil},
-		{Name: "9m", On: bundletest.ThrottledPod, Edit: limit("9m", "1000 100000"), Want: []string{below}, Text: []string{"9m × 100000 µs / 1000 = 900 µs, at least 1000 µs", "acts as 10m", "acts as 10m"}},
+		{Name: "9m", On: bundletest.ThrottledPod, Edit: limit("9m", "1000 100000"), Want: []string{below},
+			Has: details{Values: []string{"10m"}, Arithmetic: []string{"9m × 100000 / 1000 = 900 1000"}}},
 		{Name: "1m", On: bundletest.ThrottledPod, Edit: limit("1m", "1000 100000"), Want: []string{below}},
-		{Name: "100m at a period of 5 ms", On: bundletest.ThrottledPod, Edit: limit("100m", "1000 5000"), Want: []string{below}, Text: []string{"acts as 200m"}},
+		{Name: "100m at a period of 5 ms", On: bundletest.ThrottledPod, Edit: limit("100m", "1000 5000"), Want: []string{below}, Has: details{Values: []string{"200m"}}},
 		{Name: "200m at a period of 5 ms", On: bundletest.ThrottledPod, Edit: limit("200m", "1000 5000"), Want: nil},
 		{Name: "a quota that is not the limit's", On: bundletest.ThrottledPod, Edit: limit("5m", "5000 100000"), Want: nil},
 		{Name: "no quota", On: bundletest.ThrottledPod, Edit: limit("5m", "max 100000"), Want: nil},
@@ -84,7 +85,7 @@ func initFamily() bundletest.Family {
 	}
 	return bundletest.Family{Name: "throttled at the start", Codes: []report.Code{report.CPUInitThrottled, report.CPUThrottleHistoryOnly}, Cases: []bundletest.RuleCase{
 		{Name: "throttled in its first minute", On: bundletest.ThrottledPod, Edit: young(time.Minute, spent, quiet), Want: []string{"cpu-init-throttled@app proven"},
-			Text: []string{"300 of 400 periods (75%) of its first 1m", "none of 300 periods since"}},
+			Has: details{Values: []string{"300 400 75% 1m0s"}}},
 		{Name: "throttled in its first five minutes", On: bundletest.ThrottledPod, Edit: young(5*time.Minute, spent, quiet), Want: []string{history}},
 		{Name: "idle since", On: bundletest.ThrottledPod, Edit: young(time.Minute, spent, bundletest.CPUCounts{}), Want: []string{idle}},
 		{Name: "9 periods since", On: bundletest.ThrottledPod, Edit: young(time.Minute, spent, bundletest.Counts(9, 0, 0, 10_000)), Want: []string{idle}},
@@ -93,7 +94,7 @@ func initFamily() bundletest.Family {
 		{Name: "throttled still", On: bundletest.ThrottledPod, Edit: young(time.Minute, spent, busy), Want: nil},
 
 		{Name: "an init container that spent the pod's quota", On: bundletest.SidecarPod, Edit: gone, Want: []string{"cpu-init-throttled@setup proven"},
-			Text: []string{"init container setup", "at least"}},
+			Has: details{Evidence: []string{"status.initContainerStatuses[setup].state.terminated"}}},
 		{Name: "init container and sandbox shared it", On: bundletest.SidecarPod, Want: []string{idle, "cpu-throttle-history-only@proxy likely"}},
 		{Name: "the containers that stand may have spent it", On: bundletest.SidecarPod, Edit: func(b *bundletest.Bundle) {
 			gone(b)
@@ -111,12 +112,13 @@ func initFamily() bundletest.Family {
 			gone(b)
 			b.Drop("app", "cpu.stat")
 		}, Want: nil},
-		{Name: "an init container that dies again and again", On: bundletest.Recorded("smt2-k612/bundle", "shop", "oom-init"), Want: []string{"cpu-init-throttled@migrate proven"}, Text: []string{"554 periods"}},
+		{Name: "an init container that dies again and again", On: bundletest.Recorded("smt2-k612/bundle", "shop", "oom-init"), Want: []string{"cpu-init-throttled@migrate proven"},
+			Has: details{Values: []string{"554"}}},
 		{Name: "an init container that runs", On: bundletest.SidecarPod, Edit: func(b *bundletest.Bundle) {
 			b.Stand("setup", "app")
 			b.Status("setup").State = corev1.ContainerState{Running: &corev1.ContainerStateRunning{}}
 			b.CPU("setup", bundletest.CPUCounts{}, bundletest.Counts(300, 290, 20_000_000, 9_000_000))
-		}, Want: []string{"cpu-init-throttled@setup proven"}, Text: []string{"290 of 300 periods"}},
+		}, Want: []string{"cpu-init-throttled@setup proven"}, Has: details{Values: []string{"290 300"}}},
 	}}
 }
 
@@ -131,13 +133,15 @@ func kernelFamily() bundletest.Family {
 	half := bundletest.Counts(300, 120, 8_400_000, 750_000)
 	most := bundletest.Counts(300, 120, 8_400_000, 1_300_000)
 	return bundletest.Family{Name: "the kernel's quota bug", Codes: []report.Code{report.KernelQuotaBug, report.CPUQuotaThrottled, report.CPUQuotaBurstThrottled}, Cases: []bundletest.RuleCase{
-		{Name: "4.18.20", On: bundletest.ThrottledPod, Edit: on("4.18.20", half), Want: []string{bug + "likely", burst + "likely"}, Text: []string{"4.18.20", "50% of its quota"}},
+		{Name: "4.18.20", On: bundletest.ThrottledPod, Edit: on("4.18.20", half), Want: []string{bug + "likely", burst + "likely"},
+			Has: details{Values: []string{"4.18.20", "50%"}}},
 		{Name: "5.3.8-custom", On: bundletest.ThrottledPod, Edit: on("5.3.8-custom", half), Want: []string{bug + "likely", burst + "likely"}},
 		{Name: "5.3.9", On: bundletest.ThrottledPod, Edit: on("5.3.9", half), Want: []string{burst + "proven"}},
 		{Name: "4.19.84", On: bundletest.ThrottledPod, Edit: on("4.19.84", half), Want: []string{burst + "proven"}},
 		{Name: "5.4.0-1103-aws", On: bundletest.ThrottledPod, Edit: on("5.4.0-1103-aws", half), Want: []string{burst + "proven"}},
 		{Name: "6.12", On: bundletest.ThrottledPod, Edit: on("6.12.95+deb12-amd64", half), Want: []string{burst + "proven"}},
-		{Name: "a distribution's 4.18", On: bundletest.ThrottledPod, Edit: on("4.18.0-305.el8.x86_64", half), Want: []string{bug + "possible", burst + "likely"}, Text: []string{"unless the distribution has patched it"}},
+		{Name: "a distribution's 4.18", On: bundletest.ThrottledPod, Edit: on("4.18.0-305.el8.x86_64", half), Want: []string{bug + "possible", burst + "likely"},
+			Has: details{Edits: []string{"limits.cpu=4"}}},
 		{Name: "4.18.20, 87% of the quota used", On: bundletest.ThrottledPod, Edit: on("4.18.20", most), Want: []string{burst + "proven"}},
 		{Name: "4.18.20, all of the quota used", On: bundletest.ThrottledPod, Edit: on("4.18.20", busy), Want: []string{quota + "proven"}},
 		{Name: "4.18.20, every period cut short with half of the quota used", On: bundletest.ThrottledPod, Edit: on("4.18.20", bundletest.Counts(300, 300, 8_400_000, 750_000)), Want: []string{bug + "likely", quota + "likely"}},
@@ -177,48 +181,60 @@ func adviceFamily() bundletest.Family {
 	cases := []bundletest.RuleCase{
 		// (5000 µs that ran + 70 ms that stood still) / 100 ms
 		{Name: "below the quota", On: bundletest.ThrottledPod, Edit: half, Want: []string{burst},
-			Text: []string{`"limits":{"cpu":"1"}`, "(5000 µs running + 70 ms throttled) / 100000 µs = 750m", "no more than 1 thread at once"}},
-		{Name: "at the quota", On: bundletest.ThrottledPod, Want: []string{quota}, Text: []string{`"limits":{"cpu":"2"}`, `"key":"SteadyDemand"`}},
+			Reason: "OccasionalThrottling", CauseConfidence: report.Proven, Edits: []string{"limits.cpu=1"},
+			Has: details{Values: []string{"1"}, Arithmetic: []string{"5000 + 70 / 100000 = 750m"}}},
+		{Name: "at the quota", On: bundletest.ThrottledPod, Want: []string{quota}, Reason: "SustainedThrottling", CauseConfidence: report.Proven, Edits: []string{"limits.cpu=2"},
+			Has: details{Values: []string{"SteadyDemand"}}},
 		{Name: "three CPUs stand still", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {
 			stalls(bundletest.Counts(300, 100, 29_500_000, 750_000))(b)
-		}, Want: []string{burst}, Text: []string{`"limits":{"cpu":"3"}`, "3 threads run at once"}},
+		}, Want: []string{burst}, Reason: "OccasionalThrottling", CauseConfidence: report.Proven, Edits: []string{"limits.cpu=3"}, Has: details{Values: []string{"3"}}},
 		{Name: "three CPUs stand still, two threads", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {
 			stalls(bundletest.Counts(300, 100, 29_500_000, 750_000))(b)
 			b.Put("app", "pids.current", "2")
-		}, Want: []string{burst}, Text: []string{`"limits":{"cpu":"2"}`, "no more threads or CPUs", "its 2 threads running at once"}},
+		}, Want: []string{burst}, Reason: "OccasionalThrottling", CauseConfidence: report.Proven, Edits: []string{"limits.cpu=2"}, Has: details{Values: []string{"2", "33.3%"}}},
 		{Name: "one thread", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {
 			half(b)
 			b.Put("app", "pids.current", "1")
-		}, Want: []string{burst}, Text: []string{`"limits":{"cpu":"1"}`}, Lacks: []string{"Or run no more"}},
-		{Name: "few periods", On: bundletest.ThrottledPod, Edit: both(young, bundletest.Counts(60, 24, 1_680_000, 150_000)), Want: []string{burst}, Text: []string{"only 60 periods"}},
+		}, Want: []string{burst}, Reason: "OccasionalThrottling", CauseConfidence: report.Proven, Edits: []string{"limits.cpu=1"}, Wording: bundletest.InRemedies},
+		{Name: "few periods", On: bundletest.ThrottledPod, Edit: both(young, bundletest.Counts(60, 24, 1_680_000, 150_000)), Want: []string{burst}, Reason: "OccasionalThrottling",
+			CauseConfidence: report.Proven, Edits: []string{"limits.cpu=4"}, Has: details{Values: []string{"60"}}},
 		{Name: "a limit between two CPUs", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {
 			for _, who := range []string{"app", bundletest.PodGroup} {
 				b.Put(who, "cpu.max", "150000 100000")
 			}
 			stalls(bundletest.Counts(300, 120, 6_000_000, 22_500_000))(b)
-		}, Want: []string{burst}, Text: []string{"no more than 1 thread at once", "round it up to 2"}},
-		{Name: "both meters of one limit", On: bundletest.ThrottledPod, Want: []string{quota}, Text: []string{"two controllers in series", "container app 300 of 300 periods, 104.72 ms each", "the pod's cgroup 305 of 305 periods, 67.78 ms each"}},
-		{Name: "the pod's meter stands still", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) { b.CPU(bundletest.PodGroup, young, bundletest.CPUCounts{}) }, Want: []string{quota}, Lacks: []string{"in series"}},
-		{Name: "what waiting counts", On: bundletest.ThrottledPod, Want: []string{quota}, Text: []string{"cpu.stat.local", "PSI full", "PSI some", "not the wait of one thread"}},
-		{Name: "no PSI", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) { b.Drop("app", "cpu.pressure") }, Want: []string{quota}, Text: []string{"without PSI a thread's wait is only bounded: at most 98.75 ms"}},
-		{Name: "stranded slices", On: bundletest.ThrottledPod, Edit: both(young, bundletest.Counts(300, 120, 8_400_000, 900_000)), Want: []string{burst}, Text: []string{"each CPU that goes idle may keep 1 ms of it, up to 4 ms on 4 CPUs"}},
-		{Name: "too much left to be stranded", On: bundletest.ThrottledPod, Edit: both(young, bundletest.Counts(300, 120, 8_400_000, 150_000)), Want: []string{burst}, Lacks: []string{"may keep 1 ms"}},
-		{Name: "burst", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) { b.Put("app", "cpu.max.burst", "5000") }, Want: []string{quota}, Text: []string{"cpu.max.burst"}},
-		{Name: "no burst", On: bundletest.ThrottledPod, Want: []string{quota}, Lacks: []string{"cpu.max.burst"}},
+		}, Want: []string{burst}, Reason: "OccasionalThrottling", CauseConfidence: report.Proven, Edits: []string{"limits.cpu=2"}, Has: details{Values: []string{"1", "2", "120"}}},
+		{Name: "both meters of one limit", On: bundletest.ThrottledPod, Want: []string{quota}, Reason: "SustainedThrottling", CauseConfidence: report.Proven,
+			Edits: []string{"limits.cpu=2"}, Has: details{Values: []string{"300 300 104.72", "305 305 67.78"}}},
+		{Name: "the pod's meter stands still", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) { b.CPU(bundletest.PodGroup, young, bundletest.CPUCounts{}) }, Want: []string{quota},
+			Reason: "SustainedThrottling", CauseConfidence: report.Proven, Edits: []string{"limits.cpu=2"}, Wording: bundletest.InArithmetic},
+		{Name: "what waiting counts", On: bundletest.ThrottledPod, Want: []string{quota}, Reason: "SustainedThrottling", CauseConfidence: report.Proven,
+			Edits: []string{"limits.cpu=2"}, Has: details{Values: []string{"22.45"}, Parts: []string{"cpu.stat.local"}, Evidence: []string{"throttled_usec=4708896767"}}},
+		{Name: "no PSI", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) { b.Drop("app", "cpu.pressure") }, Want: []string{quota}, Reason: "SustainedThrottling",
+			CauseConfidence: report.Proven, Edits: []string{"limits.cpu=2"}, Has: details{Values: []string{"98.75"}}, Wording: bundletest.InArithmetic},
+		{Name: "stranded slices", On: bundletest.ThrottledPod, Edit: both(young, bundletest.Counts(300, 120, 8_400_000, 900_000)), Want: []string{burst},
+			Reason: "OccasionalThrottling", CauseConfidence: report.Proven, Edits: []string{"limits.cpu=4"}, Has: details{Values: []string{"1 4 4", "60%"}}},
+		{Name: "too much left to be stranded", On: bundletest.ThrottledPod, Edit: both(young, bundletest.Counts(300, 120, 8_400_000, 150_000)), Want: []string{burst},
+			Reason: "OccasionalThrottling", CauseConfidence: report.Proven, Edits: []string{"limits.cpu=4"}, Has: details{Values: []string{"10%"}}, Wording: bundletest.InArithmetic},
+		{Name: "burst", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) { b.Put("app", "cpu.max.burst", "5000") }, Want: []string{quota},
+			Reason: "SustainedThrottling", CauseConfidence: report.Proven, Edits: []string{"limits.cpu=2"}, Has: details{Parts: []string{"cpu.max.burst"}}},
+		{Name: "no burst", On: bundletest.ThrottledPod, Want: []string{quota}, Reason: "SustainedThrottling", CauseConfidence: report.Proven, Edits: []string{"limits.cpu=2"},
+			HasNot: details{Parts: []string{"cpu.max.burst"}}},
 		{Name: "the kernel has scaled the period", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {
 			for _, who := range []string{"app", bundletest.PodGroup} {
 				b.Put(who, "cpu.max", "1000 2000")
 			}
 			both(young, bundletest.Counts(15_000, 15_000, 15_000_000, 15_000_000))(b)
 			b.KernelLog("[   12.500000] cfs_period_timer[cpu3]: period too short, scaling up (new cfs_period_us = 2000, cfs_quota_us = 1000)\n")
-		}, Want: []string{quota}, Text: []string{"doubled the period", "new cfs_period_us = 2000"}},
+		}, Want: []string{quota}, Reason: "SustainedThrottling", CauseConfidence: report.Proven, Edits: []string{"limits.cpu=2"},
+			Has: details{Values: []string{"cfs_period_us 2000"}}},
 		{Name: "the kernel has scaled another period", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {
 			for _, who := range []string{"app", bundletest.PodGroup} {
 				b.Put(who, "cpu.max", "1000 2000")
 			}
 			both(young, bundletest.Counts(15_000, 15_000, 15_000_000, 15_000_000))(b)
 			b.KernelLog("[   12.500000] cfs_period_timer[cpu3]: period too short, scaling up (new cfs_period_us = 4000, cfs_quota_us = 1000)\n")
-		}, Want: []string{quota}, Lacks: []string{"doubled"}},
+		}, Want: []string{quota}, Reason: "SustainedThrottling", CauseConfidence: report.Proven, Edits: []string{"limits.cpu=2"}, Wording: bundletest.InEvidence},
 		{Name: "no usage_usec", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {
 			for _, who := range []string{"app", bundletest.PodGroup} {
 				for k := range 2 {
@@ -226,28 +242,32 @@ func adviceFamily() bundletest.Family {
 					b.Files[file] = strings.Replace(b.Files[file], "usage_usec", "usage_other", 1)
 				}
 			}
-		}, Want: []string{quota}, Lacks: []string{"0% of the quota"}},
+		}, Want: []string{quota}, Reason: "SustainedThrottling", CauseConfidence: report.Likely, Edits: []string{"limits.cpu=2"}, Wording: bundletest.InSummary},
 		{Name: "GOMAXPROCS in the spec", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {
 			half(b)
 			b.Put("app", "pids.current", "8")
 			b.Processes("app", bundletest.Process{Name: "server", Go: true, Threads: make([][2]time.Duration, 8)})
 			b.Container("app").Env = []corev1.EnvVar{{Name: "GOMAXPROCS", Value: "3"}, {Name: "SECRET", Value: "hidden"}}
-		}, Want: []string{burst}, Text: []string{"set GOMAXPROCS=1", "with its 3 threads running at once", "env[GOMAXPROCS]", "it has GOMAXPROCS=3"}, Lacks: []string{"hidden"}},
+		}, Want: []string{burst}, Reason: "OccasionalThrottling", CauseConfidence: report.Proven, Edits: []string{"limits.cpu=1"},
+			Has: details{Values: []string{"GOMAXPROCS 1", "spec.containers[app].env[GOMAXPROCS]", "GOMAXPROCS 3"}}, HasNot: details{Parts: []string{"hidden"}}},
 		{Name: "an option in JAVA_TOOL_OPTIONS", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {
 			process("java")(b)
 			b.Container("app").Env = []corev1.EnvVar{{Name: "JAVA_TOOL_OPTIONS", Value: "-Dpassword=hidden -XX:ActiveProcessorCount=16"}}
-		}, Want: []string{burst}, Text: []string{"thread pools", "it has -XX:ActiveProcessorCount=16"}, Lacks: []string{"hidden"}},
+		}, Want: []string{burst}, Reason: "OccasionalThrottling", CauseConfidence: report.Proven, Edits: []string{"limits.cpu=1"},
+			Has: details{Values: []string{"-XX:ActiveProcessorCount 16"}}, HasNot: details{Parts: []string{"hidden"}}},
 		{Name: "GOMAXPROCS from the limit", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {
 			half(b)
 			b.Container("app").Env = []corev1.EnvVar{{Name: "GOMAXPROCS", ValueFrom: &corev1.EnvVarSource{ResourceFieldRef: &corev1.ResourceFieldSelector{Resource: "limits.cpu"}}}}
-		}, Want: []string{burst}, Text: []string{"from limits.cpu"}},
+		}, Want: []string{burst}, Reason: "OccasionalThrottling", CauseConfidence: report.Proven, Edits: []string{"limits.cpu=1"},
+			Has: details{Values: []string{"limits.cpu", "node:/proc/2009/status"}, Evidence: []string{"spec.containers[app].env[GOMAXPROCS]"}}},
 	}
 	for comm, knob := range map[string]string{
 		"java": "-XX:ActiveProcessorCount", "node": "UV_THREADPOOL_SIZE", "python3.12": "OMP_NUM_THREADS=1", "gunicorn": "--workers",
-		"nginx": "worker_processes 1", "dotnet": "DOTNET_PROCESSOR_COUNT=1", "php-fpm": "pm.max_children", "puma": "--workers", "server": "number of threads or workers",
+		"nginx": "worker_processes 1", "dotnet": "DOTNET_PROCESSOR_COUNT=1", "php-fpm": "pm.max_children", "puma": "--workers",
 	} {
-		cases = append(cases, bundletest.RuleCase{Name: "the process " + comm, On: bundletest.ThrottledPod, Edit: process(comm), Want: []string{burst}, Text: []string{knob}})
+		cases = append(cases, bundletest.RuleCase{Name: "the process " + comm, On: bundletest.ThrottledPod, Edit: process(comm), Want: []string{burst}, Has: details{Values: []string{knob}}})
 	}
+	cases = append(cases, bundletest.RuleCase{Name: "the process server", On: bundletest.ThrottledPod, Edit: process("server"), Want: []string{burst}, Wording: bundletest.InRemedies})
 	return bundletest.Family{Name: "advice", Codes: []report.Code{report.CPUQuotaThrottled, report.CPUQuotaBurstThrottled}, Cases: cases}
 }
 
@@ -258,7 +278,7 @@ func reservationFamily() bundletest.Family {
 			b.Object().Status.Capacity[corev1.ResourceCPU] = resource.MustParse("16")
 			b.Config(map[string]any{"kubeReserved": nil, "reservedSystemCPUs": "", "systemReserved": map[string]any{"cpu": "8"}})
 			b.Put(bundletest.KubepodsGroup, "cpu.weight", "313")
-		}, Want: []string{"node-reservation-weight-only@ proven"}, Text: []string{"3.9 of their 8 reserved CPUs", "CPUWeight=313"}},
+		}, Want: []string{"node-reservation-weight-only@ proven"}, Has: details{Values: []string{"3.9 8"}, Commands: []string{"CPUWeight=313"}}},
 		{Name: "a quota on all pods", Node: true, On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) { b.Put(bundletest.KubepodsGroup, "cpu.max", "600000 100000") }},
 	}}
 }

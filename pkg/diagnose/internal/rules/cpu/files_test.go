@@ -37,7 +37,8 @@ func cpuFilesFamily() bundletest.Family {
 		{Name: "125m rounded up to 1%", On: bundletest.ThrottledPod, Edit: withQuotas("13000 100000", "13000 100000"), Want: nil},
 		{Name: "125m exact", On: bundletest.ThrottledPod, Edit: withQuotas("12500 100000", "12500 100000"), Want: nil},
 		{Name: "125m rounded in one group, exact in the other", On: bundletest.ThrottledPod, Edit: withQuotas("13000 100000", "12500 100000"), Want: nil},
-		{Name: "125m rounded down", On: bundletest.ThrottledPod, Edit: withQuotas("12000 100000", "13000 100000"), Want: []string{app}, Text: []string{"12000 100000", "13000", "12500"}},
+		{Name: "125m rounded down", On: bundletest.ThrottledPod, Edit: withQuotas("12000 100000", "13000 100000"), Want: []string{app},
+			Has: details{Values: []string{"12000 100000", "13000", "12500"}}},
 		{Name: "another quota on the pod", On: bundletest.ThrottledPod, Edit: withQuotas("13000 100000", "12000 100000"), Want: []string{pod}},
 		{Name: "no quota at all", On: bundletest.ThrottledPod, Edit: withQuotas("max 100000", "max 100000"), Want: []string{app, pod}},
 		{Name: "kubelet 1.34, exact", On: bundletest.ThrottledPod, Edit: bundletest.WithKubelet("v1.34.4", withQuotas("13000 100000", "12500 100000")), Want: nil},
@@ -100,7 +101,8 @@ func cpuFilesFamily() bundletest.Family {
 		{Name: "exclusive CPUs with another quota", On: bundletest.ExclusivePod, Edit: func(b *bundletest.Bundle) { b.Put("app", "cpu.max", "150000 100000") }, Want: []string{app}},
 		{Name: "exclusive CPUs, the checkpoint not collected", On: bundletest.ExclusivePod, Edit: func(b *bundletest.Bundle) { b.Forget(b.Root("var/lib/kubelet/cpu_manager_state")) }, Loose: true, Not: []string{app, pod}},
 		{Name: "the weight of the linear formula", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) { b.Put("app", "cpu.weight", "1") }, Want: nil},
-		{Name: "the weight of neither formula", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) { b.Put("app", "cpu.weight", "7") }, Want: []string{app}, Text: []string{`\"4\"`, `\"1\"`}},
+		{Name: "the weight of neither formula", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) { b.Put("app", "cpu.weight", "7") }, Want: []string{app},
+			Has: details{Values: []string{"4", "1"}}},
 		{Name: "the quadratic weight on the pod's group", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) { b.Put(bundletest.PodGroup, "cpu.weight", "4") }, Want: []string{pod}},
 		{Name: "text of no meaning", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {
 			b.Put("app", "cpu.max", "5000")
@@ -109,7 +111,7 @@ func cpuFilesFamily() bundletest.Family {
 		{Name: "an empty file", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) { b.Put("app", "cpu.max", "") }, Want: nil},
 
 		{Name: "one container by the linear formula, one by the quadratic", On: bundletest.SidecarPod, Edit: func(b *bundletest.Bundle) { b.Put("app", "cpu.weight", "12") },
-			Want: []string{"cpu-weight-formulas-differ@ proven"}, Text: []string{"app linear", "proxy quadratic"}},
+			Want: []string{"cpu-weight-formulas-differ@ proven"}, Edits: []string{"Pod shop/sidecar-2 create"}, Wording: bundletest.InSummary},
 		{Name: "all by the quadratic formula", On: bundletest.SidecarPod, Want: nil},
 		{Name: "all by the linear formula", On: bundletest.SidecarPod, Edit: func(b *bundletest.Bundle) {
 			b.Put("app", "cpu.weight", "12")

@@ -9,7 +9,6 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/kubeletstats"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -61,20 +60,23 @@ func countersFamily() bundletest.Family {
 	none := [4]float64{1000, 0, 1, 0}
 	return bundletest.Family{Name: "the kubelet's counters", Codes: []report.Code{report.CPUQuotaThrottled, report.CPUQuotaBurstThrottled, report.CPUNotThrottled, report.CPUThrottleHistoryOnly}, Cases: []bundletest.RuleCase{
 		{Name: "use at the quota", On: bundletest.ThrottledPod, Edit: metrics([4]float64{1000, 990, 5, 5000}, none), Want: []string{quota},
-			Reason: check.ReasonSustainedThrottling, CauseConfidence: report.Likely, Edits: []string{"limits.cpu=1"}, Text: []string{facts.CadvisorSource}},
+			Reason: check.ReasonSustainedThrottling, CauseConfidence: report.Likely, Edits: []string{"limits.cpu=1"}, Has: details{Values: []string{"kubelet:/metrics/cadvisor"}}},
 		{Name: "a part of the periods", On: bundletest.ThrottledPod, Edit: metrics([4]float64{1000, 100, 2, 5000}, none), Want: []string{burst}, Reason: check.ReasonOccasionalThrottling, CauseConfidence: report.Possible, Edits: []string{"limits.cpu=1"}},
 		{Name: "a part of the periods, with little use on a large node", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(metrics([4]float64{1000, 100, 2, 5000}, none), func(b *bundletest.Bundle) {
 			b.Object().Status.Capacity[corev1.ResourceCPU] = resource.MustParse("50")
-		}), Want: []string{burst}, Text: []string{`"key":"Bursts"`, "GOMAXPROCS=1"}},
+		}), Want: []string{burst}, Reason: "OccasionalThrottling", CauseConfidence: report.Possible, Edits: []string{"limits.cpu=1"},
+			Has: details{Values: []string{"Bursts", "GOMAXPROCS 1"}}},
 		{Name: "a part of the periods, with little use on an old kernel", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(metrics([4]float64{1000, 100, 2, 5000}, none), func(b *bundletest.Bundle) {
 			b.Object().Status.NodeInfo.KernelVersion = "4.14.67-coreos"
-		}), Want: []string{burst}, Text: []string{"4.14.67-coreos may throttle below the limit"}},
+		}), Want: []string{burst}, Reason: "OccasionalThrottling", CauseConfidence: report.Possible, Edits: []string{"limits.cpu=1"},
+			Has: details{Values: []string{"4.14.67-coreos"}}},
 		{Name: "a part of the periods, with the counters of throttling alone", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(metrics([4]float64{1000, 339, 2, 5000}, none), func(b *bundletest.Bundle) {
 			name := "nodes/" + b.Node + "/metrics-cadvisor.txt"
 			b.Files[name] = withoutLines(withoutLines(b.Files[name], "container_spec_cpu"), "container_cpu_cfs_throttled_seconds")
-		}), Want: []string{burst}, Reason: check.ReasonOccasionalThrottling, Edits: []string{"limits.cpu=1"}, Lacks: []string{kubeletstats.Quota}},
+		}), Want: []string{burst}, Reason: check.ReasonOccasionalThrottling, Edits: []string{"limits.cpu=1"}, CauseConfidence: report.Possible,
+			HasNot: details{Parts: []string{"container_spec_cpu_quota"}}},
 		{Name: "most periods, and next to nothing now", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(metrics([4]float64{1000, 990, 5, 5000}, none), usesNow(1e5)), Want: []string{"cpu-throttle-history-only@app likely"},
-			NoEdits: true, Text: []string{"kubelet:/stats/summary"}},
+			NoEdits: true, Has: details{Values: []string{"kubelet:/stats/summary"}}},
 		{Name: "most periods, and all of it now", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(metrics([4]float64{1000, 990, 5, 5000}, none), usesNow(5e7)), Want: []string{quota}},
 		{Name: "hardly ever", On: bundletest.ThrottledPod, Edit: metrics([4]float64{1000, 9, 2, 5000}, none), Want: []string{quiet}},
 		{Name: "hardly ever, but the pod's own limit is", On: bundletest.ThrottledPod, Edit: metrics([4]float64{1000, 0, 2, 5000}, [4]float64{1000, 500, 2, 5000}), Want: nil},

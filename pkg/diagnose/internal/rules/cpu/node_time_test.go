@@ -48,12 +48,14 @@ func nodeTimeFamily() bundletest.Family {
 		{Name: "full, and pods wait", On: starvedPod, Node: true, Edit: edits(spends(98, 1, 0), podsWait(20e6)), Want: []string{busy + "proven"}},
 		{Name: "full, and nobody waits", On: starvedPod, Node: true, Edit: edits(spends(98, 1, 0), podsWait(1000)), Want: nil},
 		{Name: "half full", On: starvedPod, Node: true, Edit: edits(spends(50, 1, 0), podsWait(20e6)), Want: nil},
-		{Name: "interrupts", On: starvedPod, Node: true, Edit: edits(spends(20, 70, 0), podsWait(20e6)), Want: []string{busy + "proven"}, Text: []string{"interrupts take 70%"}},
-		{Name: "the hypervisor takes a third", On: starvedPod, Node: true, Edit: edits(spends(60, 1, 33), podsWait(20e6)), Want: []string{slowed + "proven"}, Text: []string{"33%"}},
+		{Name: "interrupts", On: starvedPod, Node: true, Edit: edits(spends(20, 70, 0), podsWait(20e6)), Want: []string{busy + "proven"}, Has: details{Values: []string{"70%"}}},
+		{Name: "the hypervisor takes a third", On: starvedPod, Node: true, Edit: edits(spends(60, 1, 33), podsWait(20e6)), Want: []string{slowed + "proven"},
+			Has: details{Values: []string{"33%"}}},
 		{Name: "the hypervisor takes a little", On: starvedPod, Node: true, Edit: edits(spends(60, 1, 3), podsWait(20e6)), Want: nil},
 		{Name: "a pod beside it", On: starvedPod, Edit: spends(60, 1, 33), Want: []string{slowed + "proven"}},
 		{Name: "a pod beside other pods", On: starvedPod, Edit: spends(99, 0, 0), Want: nil},
-		{Name: "a CPU that stood still", On: starvedPod, Node: true, Edit: edits(spends(10, 0, 0), logs(stuck, 30)), Want: []string{slowed + "proven"}, Text: []string{"CPU 2 was stuck for 23 s"}},
+		{Name: "a CPU that stood still", On: starvedPod, Node: true, Edit: edits(spends(10, 0, 0), logs(stuck, 30)), Want: []string{slowed + "proven"},
+			Has: details{Values: []string{"2 23"}}},
 		{Name: "a CPU that stood still yesterday", On: starvedPod, Node: true, Edit: edits(spends(10, 0, 0), logs(stuck, 1500)), Want: nil},
 		{Name: "a pod there at that time", On: starvedPod, Edit: edits(spends(10, 0, 0), logs(stuck, 3)), Want: []string{slowed + "proven"}},
 		{Name: "a pod half an hour later", On: starvedPod, Edit: edits(spends(10, 0, 0), logs(stuck, 30)), Want: nil},
@@ -77,7 +79,7 @@ func affinity(own, service string) func(*bundletest.Bundle) {
 func affinityFamily() bundletest.Family {
 	narrow := "cpu-affinity-narrow@app likely"
 	return bundletest.Family{Name: "CPU affinity", Codes: []report.Code{report.CPUAffinityNarrow}, Cases: []bundletest.RuleCase{
-		{Name: "that of containerd", On: bundletest.ThrottledPod, Edit: affinity("0", "0"), Want: []string{narrow}, Text: []string{"containerd.service"}},
+		{Name: "that of containerd", On: bundletest.ThrottledPod, Edit: affinity("0", "0"), Want: []string{narrow}, Has: details{Commands: []string{"containerd.service"}}},
 		{Name: "none", On: bundletest.ThrottledPod, Edit: affinity("0-11", "0-11"), Want: nil},
 		{Name: "the program's own", On: bundletest.ThrottledPod, Edit: affinity("0", "0-11"), Want: nil},
 		{Name: "containerd's alone", On: bundletest.ThrottledPod, Edit: affinity("0-11", "0"), Want: nil},

@@ -1,6 +1,7 @@
 package cpu
 
 import (
+	"flag"
 	corev1 "k8s.io/api/core/v1"
 
 	"slices"
@@ -14,6 +15,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
+
+type details = bundletest.Details
+
+var _ = flag.Bool("update", false, "rewrite the golden files")
 
 func families() []bundletest.Family {
 	return []bundletest.Family{contentionFamily(), cpuFloorFamily(), initFamily(), kernelFamily(), adviceFamily(), countersFamily(), cpuFilesFamily(), throttlingFamily(), reservationFamily(), nodeTimeFamily(), affinityFamily()}
@@ -39,6 +44,8 @@ func findings(b *bundletest.Bundle, node bool) []report.Finding {
 }
 
 func TestRules(t *testing.T) { bundletest.Run(t, families(), findings) }
+
+func TestCasesAssertNoProse(t *testing.T) { bundletest.ForbidProse(t, families()) }
 
 // Every code has data of its own and a neighbour where it stays silent.
 func TestEveryCodeHasItsData(t *testing.T) {

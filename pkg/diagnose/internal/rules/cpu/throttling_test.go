@@ -71,7 +71,8 @@ func throttlingFamily() bundletest.Family {
 		{Name: "stalls of several CPUs in one period", On: bundletest.ThrottledPod, Edit: both(young, bundletest.Counts(300, 300, 80_000_000, 1_500_000)),
 			Want: []string{quota}, Reason: check.ReasonSustainedThrottling, Edits: []string{"limits.cpu=3"}},
 
-		{Name: "50 periods, and idle for 26 of 31 seconds", On: bundletest.ThrottledPod, Edit: both(young, bundletest.Counts(50, 50, 4_750_000, 250_000)), Want: []string{burst}, Text: []string{"8m of a limit of 50m"}},
+		{Name: "50 periods, and idle for 26 of 31 seconds", On: bundletest.ThrottledPod, Edit: both(young, bundletest.Counts(50, 50, 4_750_000, 250_000)), Want: []string{burst},
+			Reason: "SustainedThrottling", CauseConfidence: report.Proven, Edits: []string{"limits.cpu=4"}, Has: details{Values: []string{"8m 50m"}}},
 		{Name: "49 periods", On: bundletest.ThrottledPod, Edit: both(young, bundletest.Counts(49, 49, 4_655_000, 245_000)), Want: []string{"cpu-quota-burst-throttled@app likely"}},
 		{Name: "9 periods of a young container", On: bundletest.ThrottledPod, Edit: both(bundletest.CPUCounts{}, bundletest.Counts(9, 9, 855_000, 45_000)), Want: nil},
 		{Name: "9 periods of an old container", On: bundletest.ThrottledPod, Edit: both(old, bundletest.Counts(9, 9, 855_000, 45_000)), Want: []string{recurring}},
@@ -112,7 +113,7 @@ func throttlingFamily() bundletest.Family {
 			for _, who := range []string{"app", bundletest.PodGroup} {
 				b.SetAt(1, who, "cpu.stat", bundletest.Counts(2_147_483_500+300-1<<32, 2_147_483_500+300-1<<32, 1_828_500_000, 96_500_000).Keys())
 			}
-		}, Want: []string{quota}, Text: []string{"300 of 300 periods"}},
+		}, Want: []string{quota}, Reason: "SustainedThrottling", CauseConfidence: report.Proven, Edits: []string{"limits.cpu=2"}, Has: details{Values: []string{"300 300", "100%"}}},
 		{Name: "one reading of a wrapped nr_periods", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {
 			for _, who := range []string{"app", bundletest.PodGroup} {
 				b.SetAt(1, who, "cpu.stat", bundletest.Counts(-7, -20, 1_828_500_000, 96_500_000).Keys())
@@ -150,7 +151,7 @@ func throttlingFamily() bundletest.Family {
 				b.CPU(name, bundletest.CPUCounts{}, bundletest.Counts(0, 0, 0, 1))
 			}
 			b.Inherits("a", 25_000_000)
-		}, Want: []string{"cpu-parent-throttled@a proven", "cpu-not-throttled@b proven"}, Text: []string{"the pod's cgroup"}},
+		}, Want: []string{"cpu-parent-throttled@a proven", "cpu-not-throttled@b proven"}, Edits: []string{"limits.cpu=1", "requests.cpu=1"}, Wording: bundletest.InSummary},
 		{Name: "a pod-level limit, which the cgroup of a container without one has too", On: bundletest.PodLevelPod, Want: []string{"cpu-quota-throttled@a proven"},
 			Edits: []string{"spec.resources.limits.cpu=2"}},
 		{Name: "a sidecar pod whose sum is spent by the app", On: bundletest.SidecarPod, Edit: func(b *bundletest.Bundle) {
@@ -158,7 +159,8 @@ func throttlingFamily() bundletest.Family {
 			b.CPU(bundletest.PodGroup, young, bundletest.Counts(300, 280, 20_000_000, 12_000_000))
 			b.Inherits("app", 20_000_000)
 			b.Inherits("proxy", 0)
-		}, Want: []string{parent}, Text: []string{"280 of 300 periods (93.3%)", "proxy used 0 CPU"}},
+		}, Want: []string{parent}, Edits: []string{"limits.cpu=1", "requests.cpu=1"},
+			Has: details{Values: []string{"280 300 93.3%", "0"}, Evidence: []string{"usage_usec=3020893"}}},
 		{Name: "the sidecar waits too", On: bundletest.SidecarPod, Edit: func(b *bundletest.Bundle) {
 			b.CPU("app", young, bundletest.Counts(300, 0, 0, 8_000_000))
 			b.CPU("proxy", young, bundletest.Counts(300, 0, 0, 2_900_000))
@@ -189,8 +191,9 @@ func throttlingFamily() bundletest.Family {
 			b.Drop("b", "cpu.pressure")
 		}, Want: []string{"cpu-parent-throttled@a likely", "cpu-not-throttled@b proven"}},
 		{Name: "a quota on kubepods", On: bundletest.ThrottledPod, Edit: throttledAt(bundletest.KubepodsGroup, "100000 100000"), Want: []string{parent},
-			Text: []string{"cgroup /kubepods.slice,", "systemctl show -p CPUQuotaPerSecUSec -p DropInPaths kubepods.slice"}},
-		{Name: "a quota on the QoS slice", On: bundletest.ThrottledPod, Edit: throttledAt(bundletest.QosGroup, "100000 100000"), Want: []string{parent}, Text: []string{"kubepods-burstable.slice"}},
+			Has: details{Values: []string{"/kubepods.slice"}, Commands: []string{"systemctl show -p CPUQuotaPerSecUSec -p DropInPaths kubepods.slice"}}},
+		{Name: "a quota on the QoS slice", On: bundletest.ThrottledPod, Edit: throttledAt(bundletest.QosGroup, "100000 100000"), Want: []string{parent},
+			Has: details{Commands: []string{"kubepods-burstable.slice"}}},
 		{Name: "a quota on kubepods that happens to be the container's", On: bundletest.ThrottledPod, Edit: throttledAt(bundletest.KubepodsGroup, "5000 100000"), Want: []string{parent}},
 		{Name: "a quota on kubepods, the container idle", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {
 			throttledAt(bundletest.KubepodsGroup, "100000 100000")(b)
@@ -206,7 +209,7 @@ func throttlingFamily() bundletest.Family {
 		{Name: "a quota on exclusive CPUs", On: bundletest.ExclusivePod, Edit: func(b *bundletest.Bundle) {
 			b.Put("app", "cpu.max", "200000 100000")
 			b.CPU("app", young, bundletest.Counts(300, 12, 40_000, 59_000_000))
-		}, Want: []string{"cpu-quota-on-exclusive-cpus@app proven"}, Text: []string{"12 of 300 periods (4%)"}},
+		}, Want: []string{"cpu-quota-on-exclusive-cpus@app proven"}, Edits: []string{"Pod shop/excl-a-2 create"}, Has: details{Values: []string{"12 300 4%"}}},
 		{Name: "exclusive CPUs without a quota", On: bundletest.ExclusivePod, Want: []string{quiet}},
 		{Name: "a quota on shared CPUs of a Guaranteed pod", On: bundletest.FractionPod, Want: []string{quota}},
 		{Name: "a quota where the checkpoint is corrupt", On: bundletest.ExclusivePod, Edit: func(b *bundletest.Bundle) {
@@ -218,7 +221,7 @@ func throttlingFamily() bundletest.Family {
 		{Name: "no counters, a limit below the machine", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {
 			b.Drop("app", "cpu.stat")
 			b.Drop(bundletest.PodGroup, "cpu.stat")
-		}, Want: []string{"cpu-limit-below-node-cpus@app possible"}, Text: []string{"5000 µs / 4 threads = 1.25 ms", "98.75 ms"}},
+		}, Want: []string{"cpu-limit-below-node-cpus@app possible"}, Has: details{Values: []string{"98.75"}, Arithmetic: []string{"5000 / 4 = 1.25"}}},
 		{Name: "no counters, a limit of the whole cpuset", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {
 			b.Put("app", "cpu.max", "400000 100000")
 			b.Drop("app", "cpu.stat")

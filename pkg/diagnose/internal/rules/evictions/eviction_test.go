@@ -132,56 +132,67 @@ func evictionsFamily() bundletest.Family {
 		report.EvictedNodePressure, report.EvictedLocalStorage, report.EvictionUnfinished, report.EvictionNext, report.DiskExhausted, report.PIDsLimitReached, report.VolumeFull, report.NodeMemoryShort,
 	}, Cases: []bundletest.RuleCase{
 		{Name: "evicted for memory", On: bundletest.OOMPod, Edit: bundletest.WithStatus(bundletest.LowOnMemory), Want: []string{pressure},
-			Text: []string{"available 93Mi, below the threshold of 100Mi", "evictionHard[memory.available]", "hard threshold"}},
+			Reason: "Evicted", Has: details{Values: []string{"93Mi 100Mi"}, Evidence: []string{"evictionHard[memory.available]=100Mi"}}},
 		{Name: "evicted for memory, with who used how much", On: bundletest.OOMPod, Edit: bundletest.InOrder(
 			bundletest.WithStatus(bundletest.LowOnMemory+"Container app was using 500Mi, request is 100Mi, has larger consumption of memory. "),
 			bundletest.WithTry(bundletest.LowOnMemory, time.Minute, "starved_resource", "memory", "offending_containers", "app", "offending_containers_usage", "500Mi")),
-			Want: []string{pressure}, Text: []string{"2026-11-30T07:06:47Z", "app used 500Mi and requested 100Mi", "offending_containers_usage", "above their request first"}},
+			Want: []string{pressure}, Reason: "Evicted", Edits: []string{"requests.memory=128Mi"},
+			Has: details{Values: []string{"2026-11-30T07:06:47Z", "500Mi 100Mi", "metadata.annotations[offending_containers_usage]"}}},
 		{Name: "evicted for memory of several containers, others filled the node", On: bundletest.OOMPod, Edit: bundletest.WithStatus(bundletest.LowOnMemory + "Container app was using 50Mi, request is 0, has larger consumption of memory. Container side was using 30Mi, request is 0, has larger consumption of memory. "),
-			Want: []string{pressure}, Text: []string{"workloads filled the node", "requests.memory to what the pod used", "memory: 80Mi"}},
-		{Name: "evicted for memory that is page cache", On: bundletest.OOMPod, Edit: bundletest.InOrder(withNodeMemory(6<<30, 1<<30, 1<<20), bundletest.WithStatus(bundletest.LowOnMemory)), Want: []string{pressure}, Text: []string{"vm.drop_caches=3"}},
+			Want: []string{pressure}, Reason: "Evicted", Edits: []string{"requests.memory=80Mi"}, Has: details{Values: []string{"requests.memory"}}},
+		{Name: "evicted for memory that is page cache", On: bundletest.OOMPod, Edit: bundletest.InOrder(withNodeMemory(6<<30, 1<<30, 1<<20), bundletest.WithStatus(bundletest.LowOnMemory)), Want: []string{pressure},
+			Reason: "Evicted", Has: details{Commands: []string{"vm.drop_caches=3"}}},
 		{Name: "evicted for memory, without statistics", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.WithStatus(bundletest.LowOnMemory), bundletest.WithTry(bundletest.LowOnMemory, time.Minute)),
-			Want: []string{pressure}, Text: []string{"no starved_resource annotation"}},
+			Want: []string{pressure}, Reason: "Evicted", Has: details{Values: []string{"starved_resource"}}},
 		{Name: "evicted for memory, below its request", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.WithStatus(bundletest.LowOnMemory), bundletest.WithTry(bundletest.LowOnMemory, time.Minute, "starved_resource", "memory")),
-			Want: []string{pressure}, Text: []string{"no container exceeded its request"}, Lacks: []string{"no stats"}},
+			Want: []string{pressure}, Reason: "Evicted", Has: details{Evidence: []string{"metadata.annotations[starved_resource]"}},
+			HasNot: details{Edits: []string{"requests.memory=128Mi"}}, Wording: bundletest.InSummary},
 		{Name: "evicted for memory, ranked in the kubelet's log", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.WithStatus(bundletest.LowOnMemory), bundletest.WithTry(bundletest.LowOnMemory, time.Minute), func(b *bundletest.Bundle) {
 			b.Files["nodes/smt2/kubelet.log"] = strings.Join([]string{
 				`2026-11-30T06:00:00.100000+0000 smt2 kubelet[1]: I1130 06:00:00.1 1 eviction_manager.go:427] "Eviction manager: pods ranked for eviction" pods=["shop/oom"]`,
 				`2026-11-30T07:06:46.100000+0000 smt2 kubelet[1]: I1130 07:06:46.1 1 eviction_manager.go:427] "Eviction manager: pods ranked for eviction" pods=["shop/hog","shop/oom","shop/burst"]`,
 				`2026-11-30T07:06:46.200000+0000 smt2 kubelet[1]: "Eviction manager: pods ranked for eviction" pods=["shop/oom`,
 			}, "\n")
-		}), Want: []string{pressure}, Text: []string{"ranked it 2 of 3", "shop/hog, shop/oom, shop/burst"}},
+		}), Want: []string{pressure}, Reason: "Evicted", Has: details{Values: []string{"2 3", "shop/hog shop/oom shop/burst"}}},
 		{Name: "evicted at a soft threshold", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.WithStatus("The node was low on resource: memory. Threshold quantity: 1Gi, available: 1000Mi. "), func(b *bundletest.Bundle) {
 			b.Config(map[string]any{"evictionSoft": map[string]string{"memory.available": "1Gi"}, "evictionSoftGracePeriod": map[string]string{"memory.available": "1m30s"}})
-		}), Want: []string{pressure}, Text: []string{"soft threshold, met for 1m30s"}},
+		}), Want: []string{pressure}, Reason: "Evicted", Has: details{Values: []string{"1m30s"}}},
 		{Name: "evicted for disk, the threshold a percentage", On: bundletest.OOMPod, Edit: bundletest.WithStatus("The node was low on resource: ephemeral-storage. Threshold quantity: 25725992, available: 20Mi. Container app was using 1Gi, request is 0, has larger consumption of ephemeral-storage. "),
-			Want: []string{pressure}, Text: []string{"evictionHard[nodefs.available]", `"value":"1%"`, "app used 1Gi and requested 0"}},
+			Want: []string{pressure}, Reason: "Evicted", Edits: []string{"requests.ephemeral-storage=1Gi"},
+			Has: details{Values: []string{"1Gi 0"}, Evidence: []string{"evictionHard[nodefs.available]=1%"}}},
 		{Name: "evicted for disk that others filled", On: bundletest.OOMPod, Edit: bundletest.WithStatus("The node was low on resource: ephemeral-storage. Threshold quantity: 2146223340, available: 1883424Ki. Container app was using 52676Ki, request is 10Mi, has larger consumption of ephemeral-storage. "),
-			Want: []string{pressure}, Text: []string{"also filled the disk", "du -xkd"}, Lacks: []string{"what the container used"}},
-		{Name: "evicted for inodes", On: bundletest.OOMPod, Edit: bundletest.WithStatus("The node was low on resource: inodes. "), Want: []string{pressure}, Text: []string{"low on inodes"}},
+			Want: []string{pressure}, Reason: "Evicted", Has: details{Values: []string{"1883424Ki"}, Commands: []string{"du -xkd"}},
+			HasNot: details{Edits: []string{"requests.memory=128Mi"}}},
+		{Name: "evicted for inodes", On: bundletest.OOMPod, Edit: bundletest.WithStatus("The node was low on resource: inodes. "), Want: []string{pressure}, Reason: "Evicted",
+			Has: details{Values: []string{"inodes"}}},
 		{Name: "refused for a condition", On: bundletest.Recorded("smt2-k612/bundle", "shop", "reject-smt"), Edit: bundletest.WithStatus("Pod was rejected: The node had condition: [MemoryPressure DiskPressure]. "),
-			Want: []string{pressure}, Text: []string{"rejected the pod at admission", "MemoryPressure and DiskPressure"}},
+			Want: []string{pressure}, Reason: "Evicted", Has: details{Values: []string{"MemoryPressure DiskPressure"}}},
 		{Name: "evicted for a reason of its own", On: bundletest.OOMPod, Edit: bundletest.WithStatus("somebody said so\x1b[2J"), Want: []string{"evicted-node-pressure@ likely"}},
 		{Name: "failed for another reason", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.WithStatus(bundletest.LowOnMemory), func(b *bundletest.Bundle) { b.Pod().Status.Reason = "Terminated" }), Want: none},
 
 		{Name: "an emptyDir volume over its limit", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.WithStatus(`Usage of EmptyDir volume "scratch" exceeds the limit "1Gi". `), withVolume("scratch", "1Gi")),
-			Want: []string{local}, Text: []string{`volume \"scratch\" exceeded its sizeLimit of 1Gi`, "written by app", "\"reason\":\"EmptyDirSizeLimit"}},
+			Want: []string{local}, Reason: "EmptyDirSizeLimit", Edits: []string{"emptyDir.sizeLimit=2Gi"},
+			Has: details{Values: []string{"scratch sizeLimit 1Gi"}, Evidence: []string{"spec.volumes[1].emptyDir.sizeLimit=1Gi"}}},
 		{Name: "an emptyDir volume that the spec no longer has", On: bundletest.OOMPod, Edit: bundletest.WithStatus(`Usage of EmptyDir volume "scratch" exceeds the limit "1Gi". `), Want: []string{local}},
 		{Name: "a container over its limit", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.WithStatus(`Container app exceeded its local ephemeral storage limit "2Gi". `), func(b *bundletest.Bundle) {
 			b.Container("app").Resources.Limits["ephemeral-storage"] = bundletest.Amounts("x", "2Gi")["x"]
-		}), Want: []string{"evicted-local-storage@app proven"}, Text: []string{"limits.ephemeral-storage of 2Gi", "writable layer and logs"}},
+		}), Want: []string{"evicted-local-storage@app proven"}, Reason: "EphemeralStorageLimit", Edits: []string{"limits.ephemeral-storage=4Gi"},
+			Has: details{Values: []string{"limits.ephemeral-storage 2Gi"}}},
 		{Name: "the pod over the sum of its limits", On: bundletest.PodLimitPod, Edit: bundletest.InOrder(bundletest.WithStatus("Pod ephemeral local storage usage exceeds the total limit of containers 3Gi. "), func(b *bundletest.Bundle) {
 			b.Container("a").Resources.Limits = bundletest.Amounts("ephemeral-storage", "1Gi")
 			b.Container("b").Resources.Limits = bundletest.Amounts("ephemeral-storage", "2Gi")
-		}), Want: []string{local}, Text: []string{"limits.ephemeral-storage of 3Gi", "1Gi, 2Gi → 3Gi"}},
+		}), Want: []string{local}, Reason: "EphemeralStorageLimit", Has: details{Values: []string{"limits.ephemeral-storage 3Gi", "1Gi 2Gi 3Gi"}}},
 		{Name: "a sum that the kubelet gives in bytes", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.WithStatus("Pod ephemeral local storage usage exceeds the total limit of containers 1073741824. "), func(b *bundletest.Bundle) {
 			b.Container("app").Resources.Limits["ephemeral-storage"] = bundletest.Amounts("x", "1Gi")["x"]
-		}), Want: []string{local}, Text: []string{"ephemeral-storage limit of 1Gi", "limits.ephemeral-storage to 2Gi"}},
+		}), Want: []string{local}, Reason: "EphemeralStorageLimit", Edits: []string{"limits.ephemeral-storage=2Gi"},
+			Has: details{Values: []string{"ephemeral-storage 1Gi", "limits.ephemeral-storage 2Gi"}}},
 
 		{Name: "an attempt that got nowhere", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.WithTry(bundletest.LowOnMemory, 5*time.Minute), func(b *bundletest.Bundle) {
 			b.Event("ExceededGracePeriod", "", "Container runtime did not kill the pod within specified grace period.", bundletest.Captured.Add(-5*time.Minute+10*time.Second))
-		}), Want: []string{unfinished}, Text: []string{"5m0s later the pod is not evicted", "ExceededGracePeriod", "no starved_resource annotation", "frees no more than that"}},
-		{Name: "an attempt that got nowhere, no other event", On: bundletest.OOMPod, Edit: bundletest.WithTry(bundletest.LowOnMemory, 5*time.Minute), Want: []string{unfinished}, Lacks: []string{"ExceededGracePeriod)"}},
+		}), Want: []string{unfinished},
+			Has: details{Values: []string{"5m0s", "starved_resource"}, Evidence: []string{"ExceededGracePeriod"}, Cautions: []report.CautionKind{report.CautionSideEffect}}},
+		{Name: "an attempt that got nowhere, no other event", On: bundletest.OOMPod, Edit: bundletest.WithTry(bundletest.LowOnMemory, 5*time.Minute), Want: []string{unfinished},
+			HasNot: details{Values: []string{"ExceededGracePeriod"}}},
 		{Name: "an attempt on a node that is not Ready", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.WithTry(bundletest.LowOnMemory, 5*time.Minute), func(b *bundletest.Bundle) {
 			for i := range b.Object().Status.Conditions {
 				if c := &b.Object().Status.Conditions[i]; c.Type == corev1.NodeReady {
@@ -192,19 +203,21 @@ func evictionsFamily() bundletest.Family {
 		{Name: "an attempt without a time", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.WithTry(bundletest.LowOnMemory, 5*time.Minute), func(b *bundletest.Bundle) {
 			e := &b.Events[len(b.Events)-1]
 			e.FirstTimestamp, e.LastTimestamp = metav1.Time{}, metav1.Time{}
-		}), Want: []string{unfinished}, Lacks: []string{"0001"}},
-		{Name: "an attempt under way", On: bundletest.OOMPod, Edit: bundletest.WithTry(bundletest.LowOnMemory, 20*time.Second), Want: []string{"eviction-unfinished@ likely"}, Text: []string{"in progress"}},
+		}), Want: []string{unfinished}, HasNot: details{Parts: []string{"0001"}}},
+		{Name: "an attempt under way", On: bundletest.OOMPod, Edit: bundletest.WithTry(bundletest.LowOnMemory, 20*time.Second), Want: []string{"eviction-unfinished@ likely"},
+			Has: details{Values: []string{"2026-11-30T07:07:27Z"}}},
 		{Name: "an attempt under way for too long", On: bundletest.OOMPod, Edit: bundletest.WithTry(bundletest.LowOnMemory, 31*time.Second), Want: []string{unfinished}},
-		{Name: "an attempt for a volume", On: bundletest.OOMPod, Edit: bundletest.WithTry(`Usage of EmptyDir volume "scratch" exceeds the limit "1Gi". `, 5*time.Minute), Want: []string{unfinished}, Text: []string{"sizeLimit of 1Gi"}},
+		{Name: "an attempt for a volume", On: bundletest.OOMPod, Edit: bundletest.WithTry(`Usage of EmptyDir volume "scratch" exceeds the limit "1Gi". `, 5*time.Minute), Want: []string{unfinished},
+			Has: details{Values: []string{"sizeLimit 1Gi"}}},
 		{Name: "an attempt, and the container started again since", On: bundletest.ExclusivePod, Edit: bundletest.InOrder(bundletest.WithTry(bundletest.LowOnMemory, 5*time.Minute), func(b *bundletest.Bundle) {
 			b.Status("app").State.Running.StartedAt = metav1.NewTime(bundletest.Captured.Add(-time.Minute))
-		}), Want: []string{unfinished}, Text: []string{"abandoned the eviction"}},
+		}), Want: []string{unfinished}, Has: details{Evidence: []string{"status.containerStatuses[app].state.running.startedAt=2026-11-30T07:06:47Z"}}},
 		{Name: "a grace period exceeded before", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.WithTry(bundletest.LowOnMemory, 5*time.Minute), func(b *bundletest.Bundle) {
 			b.Event("ExceededGracePeriod", "", "Container runtime did not kill the pod within specified grace period.", bundletest.Captured.Add(-time.Hour))
-		}), Want: []string{unfinished}, Lacks: []string{"(ExceededGracePeriod)"}},
+		}), Want: []string{unfinished}, HasNot: details{Values: []string{"ExceededGracePeriod"}}},
 		{Name: "an attempt on an earlier pod of the name", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.WithTry(bundletest.LowOnMemory, 5*time.Minute), func(b *bundletest.Bundle) {
 			b.Events[len(b.Events)-1].InvolvedObject.UID = "other"
-		}), Want: []string{"evicted-node-pressure@ likely"}, Text: []string{"different UID", `"severity":"info"`}},
+		}), Want: []string{"evicted-node-pressure@ likely"}, Has: details{Severities: []report.Severity{report.Info}, Evidence: []string{"Evicted"}}},
 		{Name: "somebody else's event Evicted", On: bundletest.OOMPod, Edit: bundletest.WithTry("Evicted pod: Underutilized", 5*time.Minute), Want: none},
 		{Name: "an attempt on a pod that has ended otherwise", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.WithTry(bundletest.LowOnMemory, 5*time.Minute), func(b *bundletest.Bundle) { b.Pod().Status.Phase = corev1.PodSucceeded }), Want: none},
 		{Name: "an attempt, and then a shutdown of the node", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.WithTry(bundletest.LowOnMemory, 30*time.Minute), func(b *bundletest.Bundle) {
@@ -216,11 +229,12 @@ func evictionsFamily() bundletest.Family {
 		}, Want: none},
 		{Name: "on the node's report: evicted and attempted", On: bundletest.OOMPod, Node: true, Edit: bundletest.InOrder(bundletest.WithOther("gone", 0, "1"), bundletest.WithTry(bundletest.LowOnMemory, 5*time.Minute), func(b *bundletest.Bundle) {
 			b.Pods[1].Status = corev1.PodStatus{Phase: corev1.PodFailed, Reason: "Evicted", Message: bundletest.LowOnMemory}
-		}), Want: []string{pressure, unfinished}, Text: []string{"evicted 1 pod", "shop/gone"}},
+		}), Want: []string{pressure, unfinished}, Has: details{Values: []string{"1", "shop/gone"}}},
 
 		{Name: "below the threshold, by the node's files", On: bundletest.ThrottledPod, Edit: low, Want: []string{next},
-			Text: []string{"memory.available is 93Mi, 7Mi below the hard threshold of 100Mi", "The kubelet evicts this pod next", "− (anon 6133387264 + file 1048576 − inactive_file 1048576) = 97517568"}},
-		{Name: "near the threshold", On: bundletest.ThrottledPod, Edit: withAvailable(300 << 20), Want: []string{next}, Text: []string{"300Mi, 200Mi above the hard threshold of 100Mi", "would evict"}},
+			Reason: "MemoryPressure", Has: details{Values: []string{"memory.available 93Mi 7Mi 100Mi"}, Arithmetic: []string{"− 6133387264 + 1048576 − 1048576 = 97517568"}}},
+		{Name: "near the threshold", On: bundletest.ThrottledPod, Edit: withAvailable(300 << 20), Want: []string{next}, Reason: "MemoryPressure",
+			Has: details{Values: []string{"300Mi 200Mi 100Mi"}}},
 		{Name: "far from the threshold", On: bundletest.ThrottledPod, Edit: withAvailable(1 << 30), Want: none},
 		{Name: "no threshold for memory", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(low, func(b *bundletest.Bundle) {
 			b.Config(map[string]any{"evictionHard": map[string]string{"nodefs.available": "1%"}})
@@ -230,16 +244,19 @@ func evictionsFamily() bundletest.Family {
 		}), Want: none},
 		{Name: "a soft threshold", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(withAvailable(900<<20), func(b *bundletest.Bundle) {
 			b.Config(map[string]any{"evictionSoft": map[string]string{"memory.available": "1Gi"}, "evictionSoftGracePeriod": map[string]string{"memory.available": "2m"}, "evictionMinimumReclaim": map[string]string{"memory.available": "500Mi"}})
-		}), Want: []string{next}, Text: []string{"124Mi below the soft threshold of 1Gi", "would evict", "met for 2m0s", "once met"}},
+		}), Want: []string{next}, Reason: "MemoryPressure",
+			Has: details{Values: []string{"124Mi 1Gi", "2m0s"}, Evidence: []string{"evictionMinimumReclaim[memory.available]=500Mi"}}},
 		{Name: "all pods near their limit", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(withAvailable(2<<30), func(b *bundletest.Bundle) {
 			b.Put(bundletest.KubepodsGroup, "memory.current", "5798891520")
 			b.Set(bundletest.KubepodsGroup, "memory.stat", map[string]int64{"inactive_file": 0})
-		}), Want: []string{next}, Text: []string{"allocatableMemory.available is 0 bytes"}},
+		}), Want: []string{next}, Reason: "MemoryPressure", Has: details{Values: []string{"allocatableMemory.available 0"}}},
 		{Name: "no configuration", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(low, func(b *bundletest.Bundle) { b.ForgetKnown("nodes/smt2/configz.json") }), Want: none},
-		{Name: "by the kubelet's summary", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(noDisk, withSummary(93<<20, "", "99999999")), Want: []string{next}, Text: []string{"kubelet:/stats/summary", "97517568", "uses 95.37Mi"}},
+		{Name: "by the kubelet's summary", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(noDisk, withSummary(93<<20, "", "99999999")), Want: []string{next},
+			Reason: "MemoryPressure", Has: details{Values: []string{"kubelet:/stats/summary", "95.37Mi"}, Evidence: []string{"node.memory.availableBytes=97517568"}}},
 		{Name: "another pod goes first: further above its request", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(noDisk, bundletest.WithOther("hog", 0, "1"), withSummary(93<<20, "", "99999999", bundletest.OtherUID, "199999999")), Want: none},
 		{Name: "another pod goes first: it has no statistics", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(noDisk, bundletest.WithOther("hog", 1000, "1Gi"), withSummary(93<<20, "", "99999999")), Want: none},
-		{Name: "another pod has the higher priority", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(noDisk, bundletest.WithOther("hog", 1000, "1"), withSummary(93<<20, "", "99999999", bundletest.OtherUID, "199999999")), Want: []string{next}, Text: []string{"rank 2: pod shop/hog uses", "(priority 1000)"}},
+		{Name: "another pod has the higher priority", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(noDisk, bundletest.WithOther("hog", 1000, "1"), withSummary(93<<20, "", "99999999", bundletest.OtherUID, "199999999")), Want: []string{next},
+			Reason: "MemoryPressure", Has: details{Values: []string{"2 shop/hog", "1000"}}},
 		{Name: "another pod stays below its request", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(noDisk, bundletest.WithOther("hog", -5, "1Gi"), withSummary(93<<20, "", "99999999", bundletest.OtherUID, "199999999")), Want: []string{next}},
 		{Name: "another pod is critical", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(noDisk, bundletest.WithOther("hog", 2000000000, "1"), func(b *bundletest.Bundle) {
 			b.Pod().Spec.Priority = new(int32)
@@ -249,12 +266,13 @@ func evictionsFamily() bundletest.Family {
 		{Name: "the pod itself is critical", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(noDisk, func(b *bundletest.Bundle) { b.Pod().Spec.Priority = new(int32); *b.Pod().Spec.Priority = 2000000000 }, withSummary(93<<20, "", "99999999")), Want: none},
 		{Name: "short of disk", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(func(b *bundletest.Bundle) {
 			b.Config(map[string]any{"evictionHard": map[string]string{"nodefs.available": "10%"}})
-		}, withSummary(4<<30, "", "70")), Want: []string{next}, Text: []string{"nodefs.available is 90 bytes, 10 bytes below the hard threshold of 100"}},
+		}, withSummary(4<<30, "", "70")), Want: []string{next}, Reason: "DiskPressure", Has: details{Values: []string{"nodefs.available 90 10 100"}}},
 		{Name: "short of processes", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(func(b *bundletest.Bundle) {
 			b.Config(map[string]any{"evictionHard": map[string]string{"pid.available": "95%"}})
-		}, withSummary(4<<30, "", "70")), Want: []string{next}, Text: []string{"pid.available is 900 PIDs, 49 PIDs below the hard threshold of 949", "70 processes"}},
+		}, withSummary(4<<30, "", "70")), Want: []string{next}, Reason: "PIDPressure", Has: details{Values: []string{"pid.available 900 49 949", "70"}}},
 		{Name: "a summary that is none", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(low, func(b *bundletest.Bundle) { b.Files["nodes/smt2/stats-summary.json"] = "<html>" }), Want: []string{next}},
-		{Name: "on the node's report", On: bundletest.ThrottledPod, Node: true, Edit: bundletest.InOrder(noDisk, bundletest.WithOther("hog", 0, "1"), withSummary(93<<20, "", "99999999", bundletest.OtherUID, "199999999")), Want: []string{next}, Text: []string{`"name":"hog"`, "first of 2 pods"}},
+		{Name: "on the node's report", On: bundletest.ThrottledPod, Node: true, Edit: bundletest.InOrder(noDisk, bundletest.WithOther("hog", 0, "1"), withSummary(93<<20, "", "99999999", bundletest.OtherUID, "199999999")), Want: []string{next},
+			Reason: "MemoryPressure", Has: details{Subjects: []string{"Pod/hog"}, Values: []string{"2"}}},
 		{Name: "on the node's report, the use of another pod not read", On: bundletest.ThrottledPod, Node: true, Edit: bundletest.InOrder(bundletest.WithOther("hog", 0, "1"), low, func(b *bundletest.Bundle) { delete(b.Files, "gaps.json") }), Want: []string{"eviction-next@ possible"}},
 		{Name: "on the node's report, not all its pods known", On: bundletest.ThrottledPod, Node: true, Edit: bundletest.InOrder(bundletest.WithOther("hog", 0, "1"), low, func(b *bundletest.Bundle) {
 			b.Files["gaps.json"] = `[{"path":"nodes/smt2/pods.json","reason":"Forbidden","detail":"needs list pods"}]`
@@ -262,52 +280,67 @@ func evictionsFamily() bundletest.Family {
 		{Name: "on the node's report, pods of other nodes not known", On: bundletest.ThrottledPod, Node: true, Edit: bundletest.InOrder(bundletest.WithOther("hog", 0, "1"), low, func(b *bundletest.Bundle) {
 			b.Files["gaps.json"] = `[{"path":"cluster/pods.json","reason":"Refused","detail":"only those of the node"}]`
 		}), Want: []string{next}},
-		{Name: "on the node's report, the condition alone", On: bundletest.ThrottledPod, Node: true, Edit: bundletest.InOrder(bundletest.OnlyAPI, withCondition(corev1.NodeMemoryPressure)), Want: []string{next}, Text: []string{"to be evicted is unknown", `"kind":"Node"`}},
-		{Name: "on the node's report, memory that is no pod's", On: bundletest.ThrottledPod, Node: true, Edit: withNodeMemory(6<<30, 1<<30, 1<<20), Want: []string{next}, Text: []string{"processes use 1Gi", "vm.drop_caches=3"}},
-		{Name: "on the node's report, memory of the node's services", On: bundletest.ThrottledPod, Node: true, Edit: withNodeMemory(6<<30, 5<<30, 1<<20), Want: []string{next}, Text: []string{"pods use 1Mi", "ps -eo rss"}},
-		{Name: "on the node's report, memory of its pods", On: bundletest.ThrottledPod, Node: true, Edit: withNodeMemory(6<<30, 5<<30, 5<<30), Want: []string{next}, Lacks: []string{"vm.drop_caches", "ps -eo rss"}},
+		{Name: "on the node's report, the condition alone", On: bundletest.ThrottledPod, Node: true, Edit: bundletest.InOrder(bundletest.OnlyAPI, withCondition(corev1.NodeMemoryPressure)), Want: []string{next},
+			Reason: "MemoryPressure", Has: details{Subjects: []string{"Node"}}},
+		{Name: "on the node's report, memory that is no pod's", On: bundletest.ThrottledPod, Node: true, Edit: withNodeMemory(6<<30, 1<<30, 1<<20), Want: []string{next},
+			Reason: "MemoryPressure", Has: details{Values: []string{"1Gi"}, Commands: []string{"vm.drop_caches=3"}}},
+		{Name: "on the node's report, memory of the node's services", On: bundletest.ThrottledPod, Node: true, Edit: withNodeMemory(6<<30, 5<<30, 1<<20), Want: []string{next},
+			Reason: "MemoryPressure", Has: details{Values: []string{"1Mi"}, Commands: []string{"ps -eo rss"}}},
+		{Name: "on the node's report, memory of its pods", On: bundletest.ThrottledPod, Node: true, Edit: withNodeMemory(6<<30, 5<<30, 5<<30), Want: []string{next},
+			Reason: "MemoryPressure", HasNot: details{Commands: []string{"vm.drop_caches", "ps -eo rss"}}},
 		{Name: "on the node's report, a condition that is over by the figures", On: bundletest.ThrottledPod, Node: true, Edit: bundletest.InOrder(withAvailable(2<<30), withCondition(corev1.NodeMemoryPressure)), Want: none},
-		{Name: "no process numbers, and no threshold for them", On: bundletest.ThrottledPod, Node: true, Edit: withProcesses(32767), Want: []string{"pids-limit-reached@ proven"}, Text: []string{"1 of 32768 PIDs", "500 processes in pod"}},
+		{Name: "no process numbers, and no threshold for them", On: bundletest.ThrottledPod, Node: true, Edit: withProcesses(32767), Want: []string{"pids-limit-reached@ proven"},
+			Has: details{Values: []string{"1 32768", "500"}}},
 		{Name: "half of the process numbers", On: bundletest.ThrottledPod, Node: true, Edit: withProcesses(16000), Want: nil},
 		{Name: "no inodes, and no threshold for them", On: bundletest.ThrottledPod, Node: true, Edit: withDisk("evictionHard", 0, 500), Want: []string{"disk-exhausted@ proven"},
-			Text: []string{"nodefs.inodesFree is 0", "500 bytes free", "no threshold for nodefs.inodesFree", "du --inodes"}},
+			Has: details{Values: []string{"nodefs.inodesFree 0", "500"}, Commands: []string{"du --inodes"}}},
 		{Name: "no inodes, and a threshold for them", On: bundletest.ThrottledPod, Node: true, Edit: withDisk("", 0, 500), Want: []string{next}},
 		{Name: "few inodes, and no threshold for them", On: bundletest.ThrottledPod, Node: true, Edit: withDisk("evictionHard", 20, 500), Want: none},
-		{Name: "no room, and no threshold for it", On: bundletest.ThrottledPod, Node: true, Edit: withDisk("evictionHard", 500, 0), Want: []string{"disk-exhausted@ proven"}, Text: []string{"disk is full"}},
+		{Name: "no room, and no threshold for it", On: bundletest.ThrottledPod, Node: true, Edit: withDisk("evictionHard", 500, 0), Want: []string{"disk-exhausted@ proven"},
+			Wording: bundletest.InFigures},
 		{Name: "on the report of a pod that met it", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(withDisk("evictionHard", 0, 500), func(b *bundletest.Bundle) {
 			b.Event("Unhealthy", "app", "Readiness probe errored: open /tmp/runc-process1: no space left on device", bundletest.Captured.Add(-time.Minute))
 		}), Want: []string{"disk-exhausted@ proven"}},
 		{Name: "evicted for inodes, at a threshold of three times the usual", On: bundletest.OOMPod, Edit: bundletest.InOrder(withDisk("", 900, 900), func(b *bundletest.Bundle) {
 			b.Config(map[string]any{"evictionHard": map[string]string{"nodefs.inodesFree": "15%"}})
-		}, bundletest.WithStatus("The node was low on resource: inodes. ")), Want: []string{pressure}, Text: []string{"Lower the nodefs.inodesFree", "default of 5%"}},
+		}, bundletest.WithStatus("The node was low on resource: inodes. ")), Want: []string{pressure}, Reason: "Evicted", Has: details{Values: []string{"nodefs.inodesFree", "5%"}}},
 		{Name: "on the node's report, one of two disks is short", On: bundletest.ThrottledPod, Node: true, Edit: bundletest.InOrder(bundletest.OnlyAPI, withCondition(corev1.NodeDiskPressure), func(b *bundletest.Bundle) {
 			b.Files["nodes/"+b.Node+"/stats-summary.json"] = `{"node":{"fs":{"availableBytes":30,"capacityBytes":1000},"runtime":{"imageFs":{"availableBytes":8000,"capacityBytes":9000}}}}`
-		}), Want: []string{next}, Text: []string{"free on the kubelet's disk (nodefs)", "is free on the image disk (imagefs)"}},
+		}), Want: []string{next}, Reason: "DiskPressure", Has: details{Values: []string{"nodefs", "imagefs"}}},
 		{Name: "on the node's report, the disk of a machine that runs the node as a container", On: bundletest.ThrottledPod, Node: true, Edit: bundletest.InOrder(bundletest.OnlyAPI, withCondition(corev1.NodeDiskPressure), func(b *bundletest.Bundle) {
 			b.Object().Spec.ProviderID = "kind://podman/dev/dev-worker"
-		}), Want: []string{next}, Text: []string{"podman system df", "podman system df"}},
+		}), Want: []string{next}, Reason: "DiskPressure", Has: details{Commands: []string{"podman system df"}}},
 		{Name: "on the node's report, images of unknown size on a full disk", On: bundletest.ThrottledPod, Node: true, Edit: bundletest.InOrder(bundletest.OnlyAPI, withCondition(corev1.NodeDiskPressure), func(b *bundletest.Bundle) {
 			disk := `"availableBytes":10,"capacityBytes":9000`
 			b.Files["nodes/"+b.Node+"/stats-summary.json"] = `{"node":{"fs":{"usedBytes":8990,` + disk + `},"runtime":{"imageFs":{` + disk + `}}},"pods":[{"podRef":{"name":"a"},"ephemeral-storage":{"usedBytes":1}}]}`
-		}), Want: []string{next}, Text: []string{"in images or other files"}, Lacks: []string{"outside pods and images"}},
-		{Name: "evicted for processes", On: bundletest.OOMPod, Edit: bundletest.WithStatus("The node was low on resource: pids. Threshold quantity: 1638, available: 900. "), Want: []string{pressure}, Text: []string{"pid.available: 900, below the threshold of 1638", "podPidsLimit"}},
-		{Name: "evicted for memory, little of it held by the one container that is listed", On: bundletest.PodLimitPod, Edit: bundletest.InOrder(beside("0"), bundletest.WithStatus(littleOfA)), Want: []string{pressure}, Text: []string{"workloads filled the node"}},
-		{Name: "evicted for memory, the other container may hold much", On: bundletest.PodLimitPod, Edit: bundletest.InOrder(beside("6Gi"), bundletest.WithStatus(littleOfA)), Want: []string{pressure}, Lacks: []string{"workloads filled the node"}},
+		}), Want: []string{next}, Reason: "DiskPressure", Wording: bundletest.InRemedies | bundletest.InSummary},
+		{Name: "evicted for processes", On: bundletest.OOMPod, Edit: bundletest.WithStatus("The node was low on resource: pids. Threshold quantity: 1638, available: 900. "), Want: []string{pressure},
+			Reason: "Evicted", Has: details{Values: []string{"pid.available 900 1638", "podPidsLimit"}}},
+		{Name: "evicted for memory, little of it held by the one container that is listed", On: bundletest.PodLimitPod, Edit: bundletest.InOrder(beside("0"), bundletest.WithStatus(littleOfA)), Want: []string{pressure},
+			Reason: "Evicted", Edits: []string{"requests.memory=112Mi"}, Wording: bundletest.InFigures},
+		{Name: "evicted for memory, the other container may hold much", On: bundletest.PodLimitPod, Edit: bundletest.InOrder(beside("6Gi"), bundletest.WithStatus(littleOfA)), Want: []string{pressure},
+			Reason: "Evicted", Edits: []string{"requests.memory=112Mi"}, Wording: bundletest.InFigures},
 		{Name: "evicted for memory, at a threshold of 40 times the usual", On: bundletest.OOMPod, Edit: bundletest.InOrder(func(b *bundletest.Bundle) {
 			b.Config(map[string]any{"evictionHard": map[string]string{"memory.available": "4Gi"}})
-		}, bundletest.WithStatus(bundletest.LowOnMemory)), Want: []string{pressure}, Text: []string{"Lower the memory.available", "default of 100Mi"}},
-		{Name: "on the node's report, how far it was down", On: bundletest.OOMPod, Node: true, Edit: bundletest.WithStatus("The node was low on resource: ephemeral-storage. Threshold quantity: 31189488855, available: 29362700Ki. "), Want: []string{pressure}, Text: []string{"28Gi, below the threshold of 29.05Gi"}},
-		{Name: "on the node's report, short a while ago", On: bundletest.ThrottledPod, Node: true, Edit: bundletest.InOrder(bundletest.OnlyAPI, thresholdMet(-10*time.Minute)), Want: []string{"evicted-node-pressure@ likely"}, Text: []string{"low on memory; the pressure has cleared"}},
+		}, bundletest.WithStatus(bundletest.LowOnMemory)), Want: []string{pressure}, Reason: "Evicted", Has: details{Values: []string{"memory.available", "100Mi"}},
+			Wording: bundletest.InRemedies},
+		{Name: "on the node's report, how far it was down", On: bundletest.OOMPod, Node: true, Edit: bundletest.WithStatus("The node was low on resource: ephemeral-storage. Threshold quantity: 31189488855, available: 29362700Ki. "), Want: []string{pressure},
+			Has: details{Values: []string{"28Gi 29.05Gi"}}},
+		{Name: "on the node's report, short a while ago", On: bundletest.ThrottledPod, Node: true, Edit: bundletest.InOrder(bundletest.OnlyAPI, thresholdMet(-10*time.Minute)), Want: []string{"evicted-node-pressure@ likely"},
+			Has: details{Evidence: []string{"EvictionThresholdMet"}}},
 		{Name: "on the node's report, short long ago", On: bundletest.ThrottledPod, Node: true, Edit: bundletest.InOrder(bundletest.OnlyAPI, thresholdMet(-3*time.Hour)), Want: none},
 		{Name: "on the node's report, out of disk as old kubelets say it", On: bundletest.ThrottledPod, Node: true, Edit: bundletest.InOrder(bundletest.OnlyAPI, func(b *bundletest.Bundle) {
 			b.Object().Status.Conditions = append(b.Object().Status.Conditions, corev1.NodeCondition{Type: "OutOfDisk", Status: corev1.ConditionTrue})
 		}), Want: []string{"disk-exhausted@ proven"}},
-		{Name: "a claim without inodes", On: bundletest.ThrottledPod, Edit: withClaim(0, 1000, 900, 1000, false), Want: []string{"volume-full@ proven"}, Text: []string{"has no inodes left", "patch persistentvolumeclaims data"}},
-		{Name: "a claim without room", On: bundletest.ThrottledPod, Edit: withClaim(900, 1000, 2, 1000, false), Want: []string{"volume-full@ proven"}, Text: []string{"has no space left"}},
+		{Name: "a claim without inodes", On: bundletest.ThrottledPod, Edit: withClaim(0, 1000, 900, 1000, false), Want: []string{"volume-full@ proven"},
+			Edits: []string{"requests.storage=1Gi"}, Has: details{Values: []string{"inodes"}, Commands: []string{"patch persistentvolumeclaims data"}}},
+		{Name: "a claim without room", On: bundletest.ThrottledPod, Edit: withClaim(900, 1000, 2, 1000, false), Want: []string{"volume-full@ proven"},
+			Edits: []string{"requests.storage=1Gi"}, Has: details{Evidence: []string{"pods[throttled].volume[data].availableBytes"}}},
 		{Name: "a claim that is only read", On: bundletest.ThrottledPod, Edit: withClaim(0, 1000, 0, 1000, true), Want: none},
 		{Name: "a claim with some room", On: bundletest.ThrottledPod, Edit: withClaim(100, 1000, 50, 1000, false), Want: none},
 		{Name: "on the report of a pod that did not", On: bundletest.ThrottledPod, Edit: withDisk("evictionHard", 0, 500), Want: none},
-		{Name: "next to no memory, and no eviction", On: bundletest.ThrottledPod, Node: true, Edit: withMeminfo(80_000, 0), Want: []string{"node-memory-short@ proven"}, Text: []string{"379 on", "evictionHard memory.available to 5%"}},
+		{Name: "next to no memory, and no eviction", On: bundletest.ThrottledPod, Node: true, Edit: withMeminfo(80_000, 0), Want: []string{"node-memory-short@ proven"},
+			Has: details{Values: []string{"379", "evictionHard memory.available 5%"}}},
 		{Name: "little memory beside huge pages", On: bundletest.ThrottledPod, Node: true, Edit: withMeminfo(80_000, 9_000_000), Want: none},
 		{Name: "some memory left", On: bundletest.ThrottledPod, Node: true, Edit: withMeminfo(400_000, 0), Want: none},
 		{Name: "on the node's report, all well", On: bundletest.ThrottledPod, Node: true, Edit: withAvailable(2 << 30), Want: none},

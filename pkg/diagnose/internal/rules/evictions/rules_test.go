@@ -1,6 +1,7 @@
 package evictions
 
 import (
+	"flag"
 	"testing"
 	"time"
 
@@ -9,6 +10,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
+
+type details = bundletest.Details
+
+var _ = flag.Bool("update", false, "rewrite the golden files")
 
 func families() []bundletest.Family {
 	return []bundletest.Family{evictionsFamily()}
@@ -29,6 +34,8 @@ func findings(b *bundletest.Bundle, node bool) []report.Finding {
 }
 
 func TestRules(t *testing.T) { bundletest.Run(t, families(), findings) }
+
+func TestCasesAssertNoProse(t *testing.T) { bundletest.ForbidProse(t, families()) }
 
 // Every code has data of its own and a neighbour where it stays silent.
 func TestEveryCodeHasItsData(t *testing.T) {

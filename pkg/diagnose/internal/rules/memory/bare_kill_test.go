@@ -32,25 +32,28 @@ func loneLinesFamily() bundletest.Family {
 	byStatus := []string{"container-memory-limit-oom@app likely"}
 	return bundletest.Family{Name: "a line of a kill alone", Codes: oomLimitCodes, Cases: []bundletest.RuleCase{
 		{Name: "at some cgroup's limit", On: bundletest.OOMPod, Edit: loneLine(memcg, 0, -time.Second), Want: []string{"container-memory-limit-oom@app likely"},
-			Text: []string{"Killed process 288 (eat)"}},
+			Reason: "ContainerLimit", CauseConfidence: report.Likely, Edits: []string{"limits.memory=512Mi", "requests.memory=128Mi"}, Has: details{Values: []string{"288 eat"}}},
 		{Name: "of the node's memory", On: bundletest.OOMPod, Edit: loneLine(global, 0, -time.Second), Want: []string{"node-oom@app likely"}},
 		{Name: "of a process that changed its oom_score_adj", On: bundletest.OOMPod, Edit: loneLine(memcg, 1, -time.Second), Want: []string{"container-memory-limit-oom@app likely"}},
 		{Name: "half a minute before, by oom_score_adj", On: bundletest.OOMPod, Edit: loneLine(memcg, 0, -30*time.Second), Want: []string{"container-memory-limit-oom@app likely"}},
-		{Name: "of another process, by oom_score_adj", On: bundletest.OOMPod, Edit: loneLine(memcg, 1, -30*time.Second), Want: byStatus, Lacks: []string{"Killed process 288"}},
-		{Name: "of another time", On: bundletest.OOMPod, Edit: loneLine(memcg, 0, -time.Hour), Want: byStatus, Lacks: []string{"Killed process 288"}},
+		{Name: "of another process, by oom_score_adj", On: bundletest.OOMPod, Edit: loneLine(memcg, 1, -30*time.Second), Want: byStatus, Reason: "ContainerLimit",
+			CauseConfidence: report.Likely, Edits: []string{"limits.memory=512Mi", "requests.memory=128Mi"}, HasNot: details{Values: []string{"288"}}},
+		{Name: "of another time", On: bundletest.OOMPod, Edit: loneLine(memcg, 0, -time.Hour), Want: byStatus, Reason: "ContainerLimit", CauseConfidence: report.Likely,
+			Edits: []string{"limits.memory=512Mi", "requests.memory=128Mi"}, HasNot: details{Values: []string{"288"}}},
 		{Name: "the runtime missed it", On: bundletest.OOMPod, Edit: bundletest.InOrder(loneLine(memcg, 0, -time.Second), endedAs("Error")), Want: []string{"container-memory-limit-oom@app likely"}},
 		{Name: "the runtime missed it, of another process", On: bundletest.OOMPod, Edit: bundletest.InOrder(loneLine(memcg, 1, -time.Second), endedAs("Error")), Want: nil},
 		{Name: "the runtime missed it, at a time that is not known", On: bundletest.OOMPod, Edit: bundletest.InOrder(untimedLine("eat"), endedAs("Error")), Want: []string{"container-memory-limit-oom@app likely"}},
 		{Name: "of another program, at a time that is not known, and nothing else was killed", On: bundletest.OOMPod, Edit: bundletest.InOrder(untimedLine("chrome"), endedAs("Error"), func(b *bundletest.Bundle) {
 			b.Pods = []corev1.Pod{*b.Pod()}
-		}), Want: []string{"container-memory-limit-oom@app possible"}, Text: []string{"possibly hit"}},
+		}), Want: []string{"container-memory-limit-oom@app possible"}, Reason: "ContainerLimit", CauseConfidence: report.Possible,
+			Edits: []string{"limits.memory=512Mi", "requests.memory=128Mi"}},
 		{Name: "of another program, at a time that is not known, and another container was killed", On: bundletest.OOMPod, Edit: bundletest.InOrder(untimedLine("chrome"), endedAs("Error"), func(b *bundletest.Bundle) {
 			twin := *b.Pod().DeepCopy()
 			twin.Name, twin.UID = "twin", bundletest.OtherUID
 			b.Pods = append(b.Pods, twin)
 		}), Want: nil},
 		{Name: "in a run before the last, which ended otherwise", On: bundletest.OOMPod, Edit: bundletest.InOrder(untimedLine("eat"), endedAs("Unknown"), withExitCode(255)), Want: []string{"container-memory-limit-oom@app likely"},
-			Text: []string{"in an earlier run", "unrelated"}},
+			Reason: "ContainerLimit", Edits: []string{"limits.memory=512Mi", "requests.memory=128Mi"}, Wording: bundletest.InFigures},
 		{Name: "of another program, in a run before the last", On: bundletest.OOMPod, Edit: bundletest.InOrder(untimedLine("chrome"), endedAs("Unknown"), withExitCode(255)), Want: nil},
 		{Name: "another signal", On: bundletest.OOMPod, Edit: bundletest.InOrder(loneLine(memcg, 0, -time.Hour), endedAs("Error")), Want: nil},
 	}}
@@ -114,9 +117,11 @@ func lonelyChildFamily() bundletest.Family {
 		}
 	}
 	return bundletest.Family{Name: "a line of a child's kill alone", Codes: []report.Code{report.OOMVictimChild}, Cases: []bundletest.RuleCase{
-		{Name: "by its program", On: bundletest.ThrottledPod, Edit: line("5s", "gunicorn", 9000, 1), Want: lost("likely"), Text: []string{"matches the container's program"}},
+		{Name: "by its program", On: bundletest.ThrottledPod, Edit: line("5s", "gunicorn", 9000, 1), Want: lost("likely"),
+			Edits: []string{"limits.memory=512Mi", "requests.memory=128Mi"}, Has: details{Values: []string{"gunicorn"}}},
 		{Name: "by its image", On: bundletest.ThrottledPod, Edit: line("5s", "worker-pool", 9000, 1), Want: lost("likely")},
-		{Name: "by its oom_score_adj", On: bundletest.ThrottledPod, Edit: line("5s", "other", 9000, 0), Want: lost("likely"), Text: []string{"oom_score_adj that the kubelet assigned"}},
+		{Name: "by its oom_score_adj", On: bundletest.ThrottledPod, Edit: line("5s", "other", 9000, 0), Want: lost("likely"),
+			Edits: []string{"limits.memory=512Mi", "requests.memory=128Mi"}, Has: details{Values: []string{"oom_score_adj"}}},
 		{Name: "at a time that is not known", On: bundletest.ThrottledPod, Edit: line("", "gunicorn", 9000, 0), Want: lost("possible")},
 		{Name: "before it began", On: bundletest.ThrottledPod, Edit: line("-5s", "gunicorn", 9000, 0), Want: nil},
 		{Name: "one that held more than its limit", On: bundletest.ThrottledPod, Edit: line("5s", "gunicorn", 200<<10, 0), Want: nil},

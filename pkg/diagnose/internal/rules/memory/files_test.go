@@ -25,7 +25,8 @@ func driversFamily() bundletest.Family {
 		}
 	}
 	return bundletest.Family{Name: "cgroup drivers", Codes: []report.Code{report.CgroupDriversDiffer, report.MemoryHealthy, report.Exit137NotOOM}, Cases: []bundletest.RuleCase{
-		{Name: "a container outside of its pod's cgroup", On: bundletest.ThrottledPod, Edit: outside, Want: []string{"cgroup-drivers-differ@ proven", "memory-healthy@ proven"}, Text: []string{"SystemdCgroup = true", ":cri-containerd:"}},
+		{Name: "a container outside of its pod's cgroup", On: bundletest.ThrottledPod, Edit: outside, Want: []string{"cgroup-drivers-differ@ proven", "memory-healthy@ proven"},
+			Has: details{Values: []string{"SystemdCgroup"}, Parts: []string{":cri-containerd:"}}},
 		{Name: "a container in its pod's cgroup", On: bundletest.ThrottledPod, Want: []string{"memory-healthy@ proven"}},
 		{Name: "killed there, and the pod's cgroup has counted nothing", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {
 			outside(b)
@@ -38,9 +39,9 @@ func highFilesFamily() bundletest.Family {
 	return bundletest.Family{Name: "memory.high", Codes: []report.Code{report.MemoryFilesDifferFromSpec}, Cases: []bundletest.RuleCase{
 		{Name: "memory.high without a throttling factor", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) { b.Put("app", "memory.high", "60395520") }, Want: []string{"memory-files-differ-from-spec@app proven"}},
 		{Name: "memory.high of a throttling factor that was the default once", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) { b.Put("app", "memory.high", "63750144") },
-			Want: []string{"memory-files-differ-from-spec@app likely"}, Text: []string{"0.9, the default up to 1.36"}},
+			Want: []string{"memory-files-differ-from-spec@app likely"}, Edits: []string{"Pod shop/throttled-2 create"}, Has: details{Values: []string{"0.9 1.36"}}},
 		{Name: "no memory.high, of a container older than the throttling factor", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) { b.Config(map[string]any{"memoryThrottlingFactor": 0.8}) },
-			Want: []string{"memory-files-differ-from-spec@app likely"}, Text: []string{"predates the current kubelet configuration"}},
+			Want: []string{"memory-files-differ-from-spec@app likely"}, Edits: []string{"Pod shop/throttled-2 create"}, Wording: bundletest.InSummary},
 		{Name: "memory.high of a throttling factor of 0.8", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {
 			b.Config(map[string]any{"memoryThrottlingFactor": 0.8})
 			b.Put("app", "memory.high", "60395520")

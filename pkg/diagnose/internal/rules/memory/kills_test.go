@@ -19,13 +19,17 @@ func oomStatusFamily() bundletest.Family {
 	limit, group := "container-memory-limit-oom@app proven", "oom-group-kill@app proven"
 	stale, child := "oom-reason-stale@app proven", "oom-victim-child@app proven"
 	return bundletest.Family{Name: "OOM and status", Codes: []report.Code{report.OOMReasonStale, report.OOMVictimChild, report.OOMGroupKill, report.ContainerMemoryLimitOOM, report.OOMCauseUnproven, report.Exit137NotOOM, report.MemoryHealthy}, Cases: []bundletest.RuleCase{
-		{Name: "OOMKilled with exit code 137", On: bundletest.OOMPod, Want: []string{limit, group}, Text: []string{"oom_kill 32 − oom_group_kill 16 = 16 processes"}},
-		{Name: "OOMKilled with exit code 1", On: bundletest.OOMPod, Edit: bundletest.WithEnd("app", facts.ReasonOOMKilled, 1), Want: []string{limit, group, stale}, Text: []string{`"reason":"ChildKilled"`, "code 1 at 2026-11-30T07:00:05Z"}},
+		{Name: "OOMKilled with exit code 137", On: bundletest.OOMPod, Want: []string{limit, group}, Reason: "ContainerLimit", CauseConfidence: report.Likely,
+			Edits: []string{"limits.memory=512Mi", "requests.memory=128Mi"}, Has: details{Arithmetic: []string{"32 − 16 = 16"}}},
+		{Name: "OOMKilled with exit code 1", On: bundletest.OOMPod, Edit: bundletest.WithEnd("app", facts.ReasonOOMKilled, 1), Want: []string{limit, group, stale},
+			Reason: "ContainerLimit", CauseConfidence: report.Likely, Edits: []string{"limits.memory=512Mi", "requests.memory=128Mi"},
+			Has: details{Reasons: []report.Reason{"ChildKilled"}, Values: []string{"1 2026-11-30T07:00:05Z"}}},
 		{Name: "OOMKilled with exit code 0", On: bundletest.OOMPod, Edit: bundletest.WithEnd("app", facts.ReasonOOMKilled, 0), Want: []string{limit, group, stale}},
 		{Name: "exit code 1 without the reason", On: bundletest.OOMPod, Edit: bundletest.InOrder(withoutLog, withPodEvents(nil, nil), bundletest.WithEnd("app", "Error", 1)), Want: nil},
 		{Name: "OOMKilled with exit code 1 and nothing else known", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.OnlyAPI, bundletest.WithEnd("app", facts.ReasonOOMKilled, 1)), Want: []string{"container-memory-limit-oom@app likely", stale}},
 
-		{Name: "a child died", On: childPod, Want: []string{limit, child}, Text: []string{"2 processes were OOM-killed"}},
+		{Name: "a child died", On: childPod, Want: []string{limit, child}, Reason: "ContainerLimit", Edits: []string{"limits.memory=512Mi", "requests.memory=128Mi"},
+			Has: details{Values: []string{"2"}}},
 		{Name: "a child died, the reason unknown to the status, no log", On: childPod, Edit: withoutLog, Want: []string{limit, child}},
 		{Name: "the container died and runs again", On: childPod, Edit: func(b *bundletest.Bundle) { b.MemEvents("app", nil, nil) }, Want: []string{limit}},
 		{Name: "a child died in a container that ended later", On: childPod, Edit: func(b *bundletest.Bundle) {
@@ -34,7 +38,8 @@ func oomStatusFamily() bundletest.Family {
 		}, Want: []string{limit, stale}},
 		{Name: "a child died in a group of the application's", On: childPod, Edit: bundletest.InOrder(withoutLog, withNestedJob(counted{"oom": 2, "oom_kill": 2}, counted{"oom": 2, "oom_kill": 2}, "67108864")), Want: nil},
 
-		{Name: "a whole container died", On: bundletest.OOMGroupPod, Want: []string{limit, group}, Text: []string{"16 group kills in 25 OOMs, counted as 82 kills"}},
+		{Name: "a whole container died", On: bundletest.OOMGroupPod, Want: []string{limit, group}, Reason: "ContainerLimit", CauseConfidence: report.Likely,
+			Edits: []string{"limits.memory=512Mi", "requests.memory=128Mi"}, Has: details{Values: []string{"16 25 82"}}},
 		{Name: "single processes died", On: bundletest.OOMGroupPod, Edit: bundletest.InOrder(withoutLog, withPodEvents(counted{"oom": 25, "oom_kill": 82}, counted{"oom": 25})), Want: []string{limit}},
 		{Name: "a kernel that does not count group kills", On: bundletest.OOMGroupPod, Edit: bundletest.InOrder(withoutLog, func(b *bundletest.Bundle) {
 			for k := range 2 {
@@ -60,43 +65,46 @@ func exitsFamily() bundletest.Family {
 	return bundletest.Family{Name: "SIGKILL", Codes: []report.Code{
 		report.Exit137NotOOM, report.SIGKILLUnexplained, report.ContainerStartFailed, report.ContainerMemoryLimitOOM, report.PodMemoryLimitOOM, report.NodeOOM, report.OOMCauseUnproven, report.OOMReasonStale, report.MemoryHealthy,
 	}, Cases: []bundletest.RuleCase{
-		{Name: "a liveness probe, whose event is of an earlier run", On: sigkillPod, Want: []string{likely}, Text: []string{"liveness probe failed", "earlier runs"}},
-		{Name: "a liveness probe in this run", On: sigkillPod, Edit: bundletest.WithProbe("liveness", 20*time.Second), Want: []string{proven}, Text: []string{"liveness probe failed"}, Lacks: []string{"earlier runs"}},
-		{Name: "a startup probe in this run", On: sigkillPod, Edit: bundletest.WithProbe("startup", 20*time.Second), Want: []string{proven}, Text: []string{"startup probe failed"}},
+		{Name: "a liveness probe, whose event is of an earlier run", On: sigkillPod, Want: []string{likely}, Reason: "ProbeFailed",
+			Has: details{Values: []string{"liveness"}, Evidence: []string{"oom_kill"}}},
+		{Name: "a liveness probe in this run", On: sigkillPod, Edit: bundletest.WithProbe("liveness", 20*time.Second), Want: []string{proven}, Reason: "ProbeFailed",
+			Has: details{Values: []string{"liveness"}}, Wording: bundletest.InSummary},
+		{Name: "a startup probe in this run", On: sigkillPod, Edit: bundletest.WithProbe("startup", 20*time.Second), Want: []string{proven}, Reason: "ProbeFailed",
+			Has: details{Values: []string{"startup"}}},
 		{Name: "a readiness probe, which kills nobody", On: sigkillPod, Edit: func(b *bundletest.Bundle) {
 			noEvents(b)
 			b.Event("Unhealthy", "app", "Readiness probe failed: HTTP probe failed with statuscode: 503", b.End("app").FinishedAt.Add(-10*time.Second))
-		}, Want: []string{proven}, Text: []string{`"reason":"UnknownSender"`}, Lacks: []string{"\"reason\":\"ProbeFailed"}},
+		}, Want: []string{proven}, Reason: "UnknownSender", HasNot: details{Reasons: []report.Reason{"ProbeFailed"}}},
 		{Name: "the probe of another container", On: sigkillPod, Edit: func(b *bundletest.Bundle) {
 			noEvents(b)
 			b.Event("Killing", "proxy", "Container proxy failed liveness probe, will be restarted", b.End("app").FinishedAt.Add(-10*time.Second))
-		}, Want: []string{proven}, Text: []string{`"reason":"UnknownSender"`}},
+		}, Want: []string{proven}, Reason: "UnknownSender"},
 		{Name: "a definition that was changed", On: sigkillPod, Edit: func(b *bundletest.Bundle) {
 			noEvents(b)
 			b.Event("Killing", "app", "Container app definition changed, will be restarted", b.End("app").FinishedAt.Add(-30*time.Second))
-		}, Want: []string{proven}, Text: []string{"its spec changed"}},
+		}, Want: []string{proven}, Reason: "DefinitionChanged"},
 		{Name: "a sandbox that had ended", On: sigkillPod, Edit: func(b *bundletest.Bundle) {
 			noEvents(b)
 			b.Event("SandboxChanged", "", "Pod sandbox changed, it will be killed and re-created.", b.End("app").FinishedAt.Add(2*time.Second))
-		}, Want: []string{likely}, Text: []string{"SandboxChanged"}},
+		}, Want: []string{likely}, Reason: "SandboxChanged"},
 		{Name: "the grace period ran out", On: sigkillPod, Edit: func(b *bundletest.Bundle) {
 			noEvents(b)
 			b.Event("Killing", "app", "Stopping container app", b.End("app").FinishedAt.Add(-12*time.Second))
 			b.Pod().Spec.TerminationGracePeriodSeconds = new(int64)
 			*b.Pod().Spec.TerminationGracePeriodSeconds = 10
-		}, Want: []string{proven}, Text: []string{`"reason":"GracePeriodExceeded"`, "SIGTERM at 2026-11-30T07:02:00Z", "10s grace period", "12s later"}},
+		}, Want: []string{proven}, Reason: "GracePeriodExceeded", Has: details{Values: []string{"SIGTERM 2026-11-30T07:02:00Z", "10s", "12s"}}},
 		{Name: "an eviction", On: sigkillPod, Edit: func(b *bundletest.Bundle) {
 			noEvents(b)
 			bundletest.WithEviction(b)
 			b.Status("app").State = corev1.ContainerState{Terminated: b.End("app")}
-		}, Want: []string{proven}, Text: []string{"the kubelet evicted the pod", "Threshold quantity: 100Mi"}},
+		}, Want: []string{proven}, Reason: "Evicted", Has: details{Values: []string{"100Mi"}}},
 		{Name: "an eviction, the pod's cgroup gone", On: sigkillPod, Edit: func(b *bundletest.Bundle) {
 			noEvents(b)
 			bundletest.WithEviction(b)
 			b.Status("app").State = corev1.ContainerState{Terminated: b.End("app")}
 			bundletest.OnlyAPI(b)
 		}, Want: []string{likely}},
-		{Name: "an unknown sender", On: sigkillPod, Edit: noEvents, Want: []string{proven}, Text: []string{`"reason":"UnknownSender"`, `"value":"0"`}},
+		{Name: "an unknown sender", On: sigkillPod, Edit: noEvents, Want: []string{proven}, Reason: "UnknownSender", Has: details{Evidence: []string{"oom_kill=0"}}},
 		{Name: "an unknown sender, and nothing else known", On: sigkillPod, Edit: func(b *bundletest.Bundle) {
 			noEvents(b)
 			bundletest.OnlyAPI(b)
@@ -105,7 +113,7 @@ func exitsFamily() bundletest.Family {
 			noEvents(b)
 			bundletest.OnlyAPI(b)
 			b.Container("app").LivenessProbe, b.Container("app").StartupProbe = nil, nil
-		}, Want: []string{"sigkill-unexplained@app likely"}, Text: []string{"most likely an OOM kill that the runtime missed"}},
+		}, Want: []string{"sigkill-unexplained@app likely"}, Reason: "SuspectedOOMKill"},
 		{Name: "an OOM of the node at that moment, and nothing else known", On: sigkillPod, Edit: func(b *bundletest.Bundle) {
 			noEvents(b)
 			bundletest.OnlyAPI(b)
@@ -119,7 +127,7 @@ func exitsFamily() bundletest.Family {
 		{Name: "an exit without a time", On: sigkillPod, Edit: func(b *bundletest.Bundle) {
 			noEvents(b)
 			b.End("app").FinishedAt.Reset()
-		}, Want: []string{proven}, Lacks: []string{"0001-01-01"}},
+		}, Want: []string{proven}, Reason: "UnknownSender", HasNot: details{Parts: []string{"0001-01-01"}}},
 		{Name: "a lost status", On: sigkillPod, Edit: bundletest.WithEnd("app", "ContainerStatusUnknown", 137), Want: nil},
 		{Name: "exit code 143", On: sigkillPod, Edit: bundletest.WithEnd("app", "Error", 143), Want: nil},
 		{Name: "the log has the kill of this very container", On: sigkillPod, Edit: func(b *bundletest.Bundle) {
@@ -131,7 +139,8 @@ func exitsFamily() bundletest.Family {
 			b.KernelLog(b.Block("pod-6.12", b.EndedID("app")))
 		}), Want: []string{limit}},
 		{Name: "kills before this exit, which the log has whole", On: sigkillPod, Edit: bundletest.InOrder(bundletest.WithProbe("liveness", 20*time.Second), withPodEvents(counted{"oom": 1, "oom_kill": 1}, counted{"oom": 1}), earlier("")),
-			Want: []string{limit, proven}, Text: []string{"none in this container"}},
+			Want: []string{limit, proven}, Reason: "ContainerLimit", CauseConfidence: report.Likely, Edits: []string{"limits.memory=512Mi", "requests.memory=64Mi"},
+			Wording: bundletest.InEvidence},
 		{Name: "kills before this exit, no log", On: sigkillPod, Edit: bundletest.InOrder(withoutLog, bundletest.WithProbe("liveness", 20*time.Second), withPodEvents(counted{"oom": 1, "oom_kill": 1}, counted{"oom": 1})),
 			Want: []string{limit}},
 		{Name: "kills before this exit, and a kill at its end without a report", On: sigkillPod, Edit: bundletest.InOrder(noEvents, withPodEvents(counted{"oom": 2, "oom_kill": 2}, counted{"oom": 2}), func(b *bundletest.Bundle) {
@@ -149,30 +158,32 @@ func exitsFamily() bundletest.Family {
 			noEvents(b)
 			at := metav1.NewTime(b.End("app").FinishedAt.Add(time.Hour))
 			b.Pod().DeletionTimestamp = &at
-		}, Want: []string{proven}, Lacks: []string{"is being deleted"}},
+		}, Want: []string{proven}, Reason: "UnknownSender", Wording: bundletest.InSummary},
 		{Name: "a child's OOM kill an hour before a probe's kill", On: sigkillPod, Edit: bundletest.InOrder(bundletest.WithProbe("liveness", 20*time.Second), oldKill("app")),
-			Want: []string{limit, proven}, Text: []string{"before it exited", "SIGKILL followed 20s later"}},
+			Want: []string{limit, proven}, Reason: "ContainerLimit", CauseConfidence: report.Likely, Edits: []string{"limits.memory=512Mi", "requests.memory=64Mi"},
+			Has: details{Values: []string{"SIGKILL 20s"}}, Wording: bundletest.InEvidence},
 		{Name: "a child's OOM kill an hour before the end, which is reported as OOMKilled", On: sigkillPod, Edit: bundletest.InOrder(noEvents, bundletest.WithEnd("app", "OOMKilled", 137), oldKill("app")),
-			Want: []string{limit, "oom-reason-stale@app likely", likely}, Lacks: []string{"the last exit was at"}},
+			Want: []string{limit, "oom-reason-stale@app likely", likely}, Reason: "ContainerLimit", CauseConfidence: report.Likely,
+			Edits: []string{"limits.memory=512Mi", "requests.memory=64Mi"}, Wording: bundletest.InSummary},
 		{Name: "a start that the runtime could not finish", On: sigkillPod, Edit: bundletest.InOrder(bundletest.WithEnd("app", "StartError", 128), func(b *bundletest.Bundle) {
 			b.End("app").Message = `failed to create containerd task: failed to create shim task: OCI runtime create failed: runc create failed: unable to start container process: exec: "serve": executable file not found in $PATH: unknown`
-		}), Want: []string{"container-start-failed@app proven"}, Text: []string{"ExecutableNotFound"}},
+		}), Want: []string{"container-start-failed@app proven"}, Reason: "ExecutableNotFound"},
 		{Name: "a preStop hook that was cut off", On: sigkillPod, Edit: func(b *bundletest.Bundle) {
 			b.Events = nil
 			b.Event("Killing", "app", "Stopping container app", b.End("app").FinishedAt.Add(-3*time.Second))
 			b.Event("FailedPreStopHook", "app", "PreStopHook failed", b.End("app").FinishedAt.Time)
 			b.Container("app").Lifecycle = &corev1.Lifecycle{PreStop: &corev1.LifecycleHandler{Exec: &corev1.ExecAction{Command: []string{"x"}}}}
-		}, Want: []string{"exit-137-not-oom@app proven"}, Text: []string{`"reason":"FailedPreStopHook"`}},
+		}, Want: []string{"exit-137-not-oom@app proven"}, Reason: "FailedPreStopHook"},
 		{Name: "a deadline", On: sigkillPod, Edit: bundletest.InOrder(noEvents, bundletest.OnlyAPI, func(b *bundletest.Bundle) {
 			b.Pod().Status.Phase, b.Pod().Status.Reason = corev1.PodFailed, "DeadlineExceeded"
-		}), Want: []string{likely}, Text: []string{`"reason":"DeadlineExceeded"`}},
+		}), Want: []string{likely}, Reason: "DeadlineExceeded"},
 		{Name: "a refusal after a restart of the kubelet", On: sigkillPod, Edit: bundletest.InOrder(noEvents, bundletest.OnlyAPI, func(b *bundletest.Bundle) {
 			b.Pod().Status.Phase, b.Pod().Status.Reason = corev1.PodFailed, "UnexpectedAdmissionError"
 		})},
 		{Name: "a node that was shut down", On: sigkillPod, Edit: bundletest.InOrder(noEvents, bundletest.OnlyAPI, func(b *bundletest.Bundle) {
 			b.Pod().Status.Phase, b.Pod().Status.Reason = corev1.PodFailed, "Terminated"
 			b.Pod().Status.Message = "Pod was terminated in response to imminent node shutdown."
-		}), Want: []string{likely}, Text: []string{"the node shut down"}},
+		}), Want: []string{likely}, Reason: "Terminated"},
 	}}
 }
 

@@ -32,20 +32,25 @@ func memoryFilesFamily() bundletest.Family {
 	}
 	return bundletest.Family{Name: "memory files", Codes: []report.Code{report.MemoryFilesDifferFromSpec}, Cases: []bundletest.RuleCase{
 		{Name: "as recorded", On: bundletest.ThrottledPod, Want: nil},
-		{Name: "fewer huge pages than asked for", On: bundletest.ThrottledPod, Edit: hugePages("134217728", "0"), Loose: true, Want: []string{app, pod}, Text: []string{"hugetlb.2MB.max", "268435456"}},
+		{Name: "fewer huge pages than asked for", On: bundletest.ThrottledPod, Edit: hugePages("134217728", "0"), Loose: true, Want: []string{app, pod},
+			Has: details{Values: []string{"hugetlb.2MB.max", "268435456"}}},
 		{Name: "huge pages as asked for, or without a limit", On: bundletest.ThrottledPod, Edit: hugePages("max", "268435456"), Loose: true, Not: []string{app, pod}},
-		{Name: "more of them", On: bundletest.ThrottledPod, Edit: hugePages("268435456", "536870912"), Want: []string{pod}, Lacks: []string{`"warning"`}},
-		{Name: "swapped out without a limit", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) { b.Swaps("app", "max", 4096, 1<<30) }, Loose: true, Want: []string{app}, Text: []string{"memory.swap.max"}},
+		{Name: "more of them", On: bundletest.ThrottledPod, Edit: hugePages("268435456", "536870912"), Want: []string{pod},
+			HasNot: details{Severities: []report.Severity{report.Warning}}},
+		{Name: "swapped out without a limit", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) { b.Swaps("app", "max", 4096, 1<<30) }, Loose: true, Want: []string{app},
+			Has: details{Values: []string{"memory.swap.max"}}},
 		{Name: "swapped out without a limit, as of Docker", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {
 			b.Swaps("app", "max", 4096, 1<<30)
 			b.Object().Status.NodeInfo.ContainerRuntimeVersion = "docker://26.0.0"
-		}, Loose: true, Want: []string{app}, Text: []string{"cri-dockerd", "containerd or CRI-O"}},
-		{Name: "no limit of swap, and none used", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) { b.Swaps("app", "max", 0, 1<<30) }, Want: []string{app}, Lacks: []string{`"warning"`}},
+		}, Loose: true, Want: []string{app}, Has: details{Values: []string{"cri-dockerd", "containerd CRI-O"}}},
+		{Name: "no limit of swap, and none used", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) { b.Swaps("app", "max", 0, 1<<30) }, Want: []string{app},
+			HasNot: details{Severities: []report.Severity{report.Warning}}},
 		{Name: "barred from swap before the kubelet allowed it", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {
 			b.Config(map[string]any{"memorySwap": map[string]any{"swapBehavior": "LimitedSwap"}})
 			b.Swaps("app", "0", 4096, 1<<30)
 		}, Loose: true, Not: []string{app}},
-		{Name: "another limit", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) { b.Put("app", "memory.max", "134217728") }, Want: []string{app}, Text: []string{"134217728", "67108864"}},
+		{Name: "another limit", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) { b.Put("app", "memory.max", "134217728") }, Want: []string{app},
+			Has: details{Values: []string{"134217728", "67108864"}}},
 		{Name: "no limit on the pod", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) { b.Put(bundletest.PodGroup, "memory.max", "max") }, Want: []string{pod}},
 		{Name: "460M down to a page", On: bundletest.ThrottledPod, Edit: decimal("460M", "459997184"), Want: nil},
 		{Name: "460M to the byte, as no kernel shows it", On: bundletest.ThrottledPod, Edit: decimal("460M", "460000000"), Want: []string{app, pod}},
@@ -81,16 +86,18 @@ func hugePagesFamily() bundletest.Family {
 		}
 	}
 	return bundletest.Family{Name: "huge pages", Codes: []report.Code{report.HugePagesRefused, report.MemoryHealthy}, Cases: []bundletest.RuleCase{
-		{Name: "SIGBUS", On: bundletest.ThrottledPod, Edit: refused("10", 135), Want: []string{"huge-pages-refused@app proven"}, Text: []string{"(10 times)", "limits.hugepages-2Mi"}},
+		{Name: "SIGBUS", On: bundletest.ThrottledPod, Edit: refused("10", 135), Want: []string{"huge-pages-refused@app proven"},
+			Has: details{Values: []string{"10"}, Parts: []string{"limits.hugepages-2Mi"}}},
 		{Name: "a child got it", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(refused("10", 1), func(b *bundletest.Bundle) {
 			b.Object().Status.Capacity["hugepages-2Mi"] = resource.MustParse("1Gi")
-		}), Want: []string{"huge-pages-refused@app likely"}, Text: []string{"exited with code 1"}},
+		}), Want: []string{"huge-pages-refused@app likely"}, Has: details{Values: []string{"1"}}},
 		{Name: "an exit code on a node without huge pages", On: bundletest.ThrottledPod, Edit: refused("10", 1), Loose: true, Not: []string{"huge-pages-refused@app likely"}},
 		{Name: "with a limit of its own", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {
 			refused("10", 135)(b)
 			b.Put(bundletest.PodGroup, "hugetlb.2MB.max", "67108864")
 			b.Container("app").Resources.Limits["hugepages-2Mi"] = resource.MustParse("64Mi")
-		}, Want: []string{"huge-pages-refused@app proven"}, Text: []string{"limits.hugepages-2Mi to 128Mi"}},
+		}, Want: []string{"huge-pages-refused@app proven"}, Edits: []string{"limits.hugepages-2Mi=128Mi", "requests.hugepages-2Mi=128Mi"},
+			Has: details{Values: []string{"limits.hugepages-2Mi 128Mi"}}},
 		{Name: "SIGBUS, and no page refused", On: bundletest.ThrottledPod, Edit: refused("0", 135), Want: []string{"memory-healthy@ proven"}},
 		{Name: "refused, and it lived on", On: bundletest.ThrottledPod, Edit: refused("10", 0), Want: []string{"memory-healthy@ proven"}},
 	}}

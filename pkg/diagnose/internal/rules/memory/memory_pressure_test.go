@@ -94,8 +94,10 @@ func memoryPressureFamily() bundletest.Family {
 	}
 	return bundletest.Family{Name: "memory pressure", Codes: []report.Code{report.MemoryHighThrottled, report.MemoryHighHistoryOnly, report.MemoryNearLimit, report.MemoryReclaimThrash, report.MemoryHealthy}, Cases: []bundletest.RuleCase{
 		{Name: "at memory.high with nothing to take", On: bundletest.CachePod, Edit: throttledHigh, Want: []string{high},
-			Text: []string{"memory.high of 96Mi (100663296 bytes)", "9321 times", "4321 during the sample", "67108864 + (134217728 − 67108864) × 0.5 = 100663296", "67108864 + (100663296 − 67108864) / 0.5 = 134217728", `"field":"memoryThrottlingFactor","value":"0.5"`}},
-		{Name: "at memory.high, one reading", On: bundletest.CachePod, Edit: after(throttledHigh, (*bundletest.Bundle).OneReading), Want: []string{high}, Text: []string{"90% of the last 10s"}},
+			Edits: []string{"limits.memory=256Mi", "requests.memory=128Mi"},
+			Has:   details{Values: []string{"memory.high 96Mi 100663296", "9321", "4321"}, Arithmetic: []string{"67108864 + 134217728 − 67108864 × 0.5 = 100663296", "67108864 + 100663296 − 67108864 / 0.5 = 134217728"}, Evidence: []string{"memoryThrottlingFactor=0.5"}}},
+		{Name: "at memory.high, one reading", On: bundletest.CachePod, Edit: after(throttledHigh, (*bundletest.Bundle).OneReading), Want: []string{high},
+			Edits: []string{"limits.memory=256Mi", "requests.memory=128Mi"}, Has: details{Values: []string{"90% 10s"}}},
 		{Name: "at memory.high, one reading, no PSI", On: bundletest.CachePod, Edit: after(throttledHigh, func(b *bundletest.Bundle) {
 			b.OneReading()
 			b.Drop("app", "memory.pressure")
@@ -116,7 +118,7 @@ func memoryPressureFamily() bundletest.Family {
 		{Name: "memory.high met in the past", On: bundletest.CachePod, Edit: after(throttledHigh, func(b *bundletest.Bundle) {
 			uses(b, "app", 20<<20, 0, 0)
 			counts(b, "app", "high", 5000, 0)
-		}), Want: []string{"memory-high-history-only@app proven"}, Text: []string{"96Mi (100663296 bytes) has throttled container app 5000 times", "usage is 21Mi"}},
+		}), Want: []string{"memory-high-history-only@app proven"}, Has: details{Values: []string{"96Mi 100663296 5000", "21Mi"}}},
 		{Name: "memory.high never met", On: bundletest.CachePod, Edit: after(throttledHigh, func(b *bundletest.Bundle) {
 			uses(b, "app", 20<<20, 0, 0)
 			uses(b, bundletest.PodGroup, 22<<20, 0, 0)
@@ -138,9 +140,9 @@ func memoryPressureFamily() bundletest.Family {
 			b.Put("app", "memory.high", "127504384")
 			uses(b, "app", 121<<20, 0, 0)
 			uses(b, bundletest.PodGroup, 122<<20, 0, 0)
-		}, Want: []string{high}, Text: []string{"0.9, the default up to 1.36", "Recreate the pod"}},
+		}, Want: []string{high}, Edits: []string{"Pod shop/cache-2 create"}, Has: details{Values: []string{"0.9 1.36"}}},
 		{Name: "memory.high that no kubelet wrote", On: bundletest.CachePod, Edit: after(throttledHigh, func(b *bundletest.Bundle) { b.Config(map[string]any{"memoryThrottlingFactor": 0.7}) }),
-			Want: []string{high}, Text: []string{"MemoryHigh"}},
+			Want: []string{high}, Has: details{Values: []string{"MemoryHigh"}}},
 		{Name: "memory.high of the pod", On: bundletest.PodLevelPod, Edit: func(b *bundletest.Bundle) {
 			b.Put(bundletest.PodGroup, "memory.high", "100663296")
 			uses(b, bundletest.PodGroup, 95<<20, 0, 0)
@@ -148,7 +150,8 @@ func memoryPressureFamily() bundletest.Family {
 			stalls(b, bundletest.PodGroup, 50, 50)
 		}, Want: []string{"memory-high-throttled@ proven"}},
 
-		{Name: "heap near the limit", On: bundletest.CachePod, Edit: heap(120 << 20), Want: []string{near}, Edits: []string{"limits.memory=192Mi"}, Text: []string{"anon 125829120 + shmem 0 + (kernel 1048576 − slab_reclaimable 0) + sock 0 = 126877696"}},
+		{Name: "heap near the limit", On: bundletest.CachePod, Edit: heap(120 << 20), Want: []string{near}, Edits: []string{"limits.memory=192Mi"},
+			Has: details{Arithmetic: []string{"125829120 + 0 + 1048576 − 0 + 0 = 126877696"}}},
 		{Name: "heap near the limit, one reading", On: bundletest.CachePod, Edit: after(heap(120<<20), (*bundletest.Bundle).OneReading), Want: []string{near}},
 		{Name: "heap below nine tenths", On: bundletest.CachePod, Edit: heap(113 << 20), Want: []string{"memory-healthy@ likely"}},
 		{Name: "heap below eight tenths", On: bundletest.CachePod, Edit: heap(100 << 20), Want: []string{well}},
@@ -162,7 +165,7 @@ func memoryPressureFamily() bundletest.Family {
 			counts(b, "app", "oom", 500, 0)
 			counts(b, "app", "oom_kill", 500, 0)
 		}, Want: nil},
-		{Name: "page cache near the limit", On: bundletest.CachePod, Want: []string{well}, Text: []string{"kubectl top shows 10.43Mi", "working set"}},
+		{Name: "page cache near the limit", On: bundletest.CachePod, Want: []string{well}, Has: details{Values: []string{"10.43Mi"}, Evidence: []string{"inactive_file=118231040"}}},
 		{Name: "heap near the limit, which was met with an OOM", On: bundletest.CachePod, Edit: after(heap(120<<20), func(b *bundletest.Bundle) {
 			counts(b, "app", "oom", 1, 0)
 			counts(b, "app", "oom_kill", 1, 0)
@@ -179,7 +182,7 @@ func memoryPressureFamily() bundletest.Family {
 		{Name: "a memory.stat of few keys", On: bundletest.CachePod, Edit: after(heap(120<<20), func(b *bundletest.Bundle) {
 			b.Put("app", "memory.stat", "anon 125829120\nfile 40960\nshmem 0\nkernel 4000000")
 			b.Drop(bundletest.PodGroup, "memory.stat")
-		}), Want: []string{near}, Text: []string{"at least 120Mi"}},
+		}), Want: []string{near}, Edits: []string{"limits.memory=192Mi", "requests.memory=128Mi"}, Has: details{Values: []string{"120Mi"}}},
 		{Name: "two containers near the limit of their pod", On: bundletest.PodLevelPod, Edit: func(b *bundletest.Bundle) {
 			uses(b, "a", 90<<20, 0, 0)
 			uses(b, "b", 90<<20, 0, 0)
@@ -188,7 +191,8 @@ func memoryPressureFamily() bundletest.Family {
 		{Name: "tmpfs of a container that is gone fills the pod", On: bundletest.CachePod, Edit: func(b *bundletest.Bundle) {
 			uses(b, "app", 5<<20, 0, 0)
 			uses(b, bundletest.PodGroup, 6<<20, 118<<20, 118<<20)
-		}, Want: []string{near}, Text: []string{"The pod's cgroup uses 125Mi"}},
+		}, Want: []string{near}, Reason: "SharedMemory", CauseConfidence: report.Likely, Edits: []string{"limits.memory=192Mi", "requests.memory=128Mi"},
+			Has: details{Values: []string{"125Mi"}}},
 		{Name: "the pod's usage not read", On: bundletest.CachePod, Edit: func(b *bundletest.Bundle) { b.Drop(bundletest.PodGroup, "memory.current", "memory.stat") }, Want: []string{"memory-healthy@ likely"}},
 		{Name: "one container's cgroup not read", On: bundletest.SidecarPod, Edit: func(b *bundletest.Bundle) { b.Status("proxy").ContainerID = "containerd://" + strings.Repeat("0", 64) }, Want: []string{"memory-healthy@ likely"}},
 		{Name: "the cost of refaults not read", On: bundletest.CachePod, Edit: after(thrashes, func(b *bundletest.Bundle) {
@@ -199,9 +203,11 @@ func memoryPressureFamily() bundletest.Family {
 		{Name: "a Java machine whose heap is too large", On: bundletest.CachePod, Edit: after(heap(120<<20), func(b *bundletest.Bundle) {
 			b.Container("app").Env = []corev1.EnvVar{{Name: "JAVA_TOOL_OPTIONS", Value: "-Dpassword=hunter2 -Xmx100m"}}
 			b.Processes("app", bundletest.Process{Name: "java", Command: "java", AnonMiB: 120})
-		}), Want: []string{near}, Reason: reasonHeapExceedsLimit, CauseConfidence: report.Proven, Edits: []string{"env[_JAVA_OPTIONS].value=-Xmx64m"}, Lacks: []string{"hunter2"}},
+		}), Want: []string{near}, Reason: reasonHeapExceedsLimit, CauseConfidence: report.Proven, Edits: []string{"env[_JAVA_OPTIONS].value=-Xmx64m"},
+			HasNot: details{Parts: []string{"hunter2"}}},
 
-		{Name: "a limit too small for its cache", On: bundletest.CachePod, Edit: thrashes, Want: []string{thrash}, Edits: []string{"limits.memory=512Mi"}, Text: []string{"50000 pages × 4096 bytes"}},
+		{Name: "a limit too small for its cache", On: bundletest.CachePod, Edit: thrashes, Want: []string{thrash}, Edits: []string{"limits.memory=512Mi"}, Reason: "FilesInUse",
+			CauseConfidence: report.Proven, Has: details{Values: []string{"50000 4096"}}},
 		{Name: "counted at the pod's group alone", On: bundletest.CachePod, Edit: after(thrashes, func(b *bundletest.Bundle) {
 			counts(b, "app", "max", 0, 0)
 			counts(b, bundletest.PodGroup, "max", 700, 1234)
@@ -217,12 +223,13 @@ func memoryPressureFamily() bundletest.Family {
 			b.Drop("app", "memory.pressure")
 			refaulted(b, "app", 50, 0)
 		}), Want: []string{well}},
-		{Name: "a limit too small for its cache, one reading", On: bundletest.CachePod, Edit: after(thrashes, (*bundletest.Bundle).OneReading), Want: []string{"memory-reclaim-thrash@app likely"}, Text: []string{"of the last 10s"}},
+		{Name: "a limit too small for its cache, one reading", On: bundletest.CachePod, Edit: after(thrashes, (*bundletest.Bundle).OneReading), Want: []string{"memory-reclaim-thrash@app likely"},
+			Reason: "FilesInUse", CauseConfidence: report.Likely, Edits: []string{"limits.memory=512Mi", "requests.memory=128Mi"}, Has: details{Values: []string{"10s"}}},
 		{Name: "heap that travels to swap and back", On: bundletest.CachePod, Edit: after(thrashes, func(b *bundletest.Bundle) {
 			uses(b, "app", 120<<20, 6<<20, 0)
 			uses(b, bundletest.PodGroup, 122<<20, 4<<20, 0)
 			b.Swaps("app", "67108864", 50<<20, 1<<30)
 			refaulted(b, "app", 10, 40_000)
-		}), Want: []string{thrash}, Text: []string{"swapped memory"}},
+		}), Want: []string{thrash}, Edits: []string{"limits.memory=512Mi", "requests.memory=128Mi"}, Has: details{Evidence: []string{"workingset_refault_anon"}}},
 	}}
 }

@@ -44,23 +44,28 @@ func fillsFamily() bundletest.Family {
 		}
 	}
 	return bundletest.Family{Name: "what filled it", Codes: codes, Cases: []bundletest.RuleCase{
-		{Name: "anon at the OOM", On: bundletest.OOMPod, Want: []string{anon}, Text: []string{"at the OOM kill at 2026-11-30T07:00:04Z"}},
-		{Name: "anon at the OOM, as another kernel's report has it", On: bundletest.OOMPod, Edit: logged("pod-6.12", nil), Want: []string{anon}, Text: []string{"66953216"}},
+		{Name: "anon at the OOM", On: bundletest.OOMPod, Want: []string{anon}, Has: details{Values: []string{"2026-11-30T07:00:04Z"}}},
+		{Name: "anon at the OOM, as another kernel's report has it", On: bundletest.OOMPod, Edit: logged("pod-6.12", nil), Want: []string{anon},
+			Has: details{Evidence: []string{"anon=66953216"}}},
 		{Name: "tmpfs at the OOM", On: bundletest.OOMPod, Edit: logged("tmpfs-6.12", nil), Want: []string{tmpfs}},
-		{Name: "tmpfs and anon at the OOM", On: bundletest.OOMPod, Edit: logged("container-6.1", nil), Want: []string{tmpfs}, Text: []string{"41943040"}},
+		{Name: "tmpfs and anon at the OOM", On: bundletest.OOMPod, Edit: logged("container-6.1", nil), Want: []string{tmpfs}, Has: details{Evidence: []string{"shmem=41943040"}}},
 		{Name: "page cache at the OOM", On: bundletest.OOMPod, Edit: logged("pod-6.12", counted{"anon": 4 * mi, "file": 58 * mi}), Want: []string{cache}},
-		{Name: "kernel memory at the OOM", On: bundletest.OOMPod, Edit: logged("pod-6.12", counted{"anon": 20 * mi, "kernel": 44 * mi, "slab_unreclaimable": 40 * mi}), Want: []string{kernel}, Text: []string{"slab_unreclaimable 40Mi"}},
-		{Name: "sockets at the OOM", On: bundletest.OOMPod, Edit: logged("pod-6.12", counted{"anon": 20 * mi, "sock": 44 * mi}), Want: []string{kernel}, Text: []string{"sock 44Mi"}},
+		{Name: "kernel memory at the OOM", On: bundletest.OOMPod, Edit: logged("pod-6.12", counted{"anon": 20 * mi, "kernel": 44 * mi, "slab_unreclaimable": 40 * mi}), Want: []string{kernel},
+			Has: details{Values: []string{"slab_unreclaimable 40Mi"}}},
+		{Name: "sockets at the OOM", On: bundletest.OOMPod, Edit: logged("pod-6.12", counted{"anon": 20 * mi, "sock": 44 * mi}), Want: []string{kernel},
+			Has: details{Values: []string{"sock 44Mi"}}},
 		{Name: "a global OOM, whose report has no statistics", On: bundletest.OOMPod, Edit: onlyLog("global-6.12"), Want: nil},
 
-		{Name: "anon now", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(withStat("app", 60*mi, 58*mi, 0, 0), withStat(bundletest.PodGroup, 63*mi, 58*mi, 0, 0)), Want: []string{anon}, Text: []string{"60817408", "now"}},
+		{Name: "anon now", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(withStat("app", 60*mi, 58*mi, 0, 0), withStat(bundletest.PodGroup, 63*mi, 58*mi, 0, 0)), Want: []string{anon},
+			Has: details{Evidence: []string{"anon=60817408"}}},
 		{Name: "anon now, with room left", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(withStat("app", 48*mi, 46*mi, 0, 0), withStat(bundletest.PodGroup, 50*mi, 46*mi, 0, 0)), Want: nil},
 		{Name: "anon now, no limit", On: bundletest.Recorded("smt2-k612/bundle", "shop", "besteffort"), Want: nil},
-		{Name: "tmpfs left by a container that is gone", On: tmpfsPod, Want: []string{tmpfs}, Text: []string{"volume c (sizeLimit 200Mi)", "61456384"}},
+		{Name: "tmpfs left by a container that is gone", On: tmpfsPod, Want: []string{tmpfs},
+			Has: details{Values: []string{"sizeLimit 200Mi"}, Evidence: []string{"shmem=61456384"}}},
 		{Name: "a fifth of the pod's limit is tmpfs that outlived its writer", On: tmpfsPod, Edit: bundletest.InOrder(withoutLog, withStat(bundletest.PodGroup, 16*mi, 1*mi, 14*mi, 14*mi)), Want: []string{tmpfs}},
 		{Name: "less than a fifth", On: tmpfsPod, Edit: bundletest.InOrder(withoutLog, withStat(bundletest.PodGroup, 14*mi, 1*mi, 12*mi, 12*mi)), Want: nil},
 		{Name: "tmpfs now", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(withStat("app", 60*mi, 20*mi, 38*mi, 38*mi), withStat(bundletest.PodGroup, 63*mi, 20*mi, 38*mi, 38*mi)), Want: []string{tmpfs}},
-		{Name: "page cache now", On: bundletest.CachePod, Want: []string{cache}, Text: []string{"112.78Mi of 123.19Mi"}},
+		{Name: "page cache now", On: bundletest.CachePod, Want: []string{cache}, Has: details{Values: []string{"112.78Mi 123.19Mi"}}},
 		{Name: "page cache at 95% of the limit", On: bundletest.CachePod, Edit: bundletest.InOrder(withStat("app", 127*mi, 5*mi, 121*mi, 0), withStat(bundletest.PodGroup, 128*mi, 5*mi, 121*mi, 0)), Want: []string{cache}},
 		{Name: "kernel memory now", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(withStat("app", 60*mi, 20*mi, 4*mi, 0), withStat(bundletest.PodGroup, 63*mi, 20*mi, 4*mi, 0)), Want: []string{kernel}},
 		{Name: "memory.stat breaks off before shmem", On: bundletest.CachePod, Edit: func(b *bundletest.Bundle) {
@@ -92,7 +97,8 @@ func healthFamily() bundletest.Family {
 		}
 	}
 	return bundletest.Family{Name: "healthy memory", Codes: []report.Code{report.MemoryHealthy}, Cases: []bundletest.RuleCase{
-		{Name: "room left", On: bundletest.ThrottledPod, Want: []string{well}, Text: []string{"4.71Mi (4935680 bytes) of its limit of 64Mi"}},
+		{Name: "room left", On: bundletest.ThrottledPod, Want: []string{well}, Reason: "LimitAbovePeak", Edits: []string{"limits.memory=32Mi"},
+			Has: details{Values: []string{"4.71Mi 4935680 64Mi"}}},
 		{Name: "full of page cache", On: bundletest.CachePod, Want: []string{well}},
 		{Name: "the limit was met and reclaim coped", On: bundletest.ThrottledPod, Edit: one("max"), Want: []string{well}},
 		{Name: "no limit", On: bundletest.Recorded("smt2-k612/bundle", "shop", "besteffort"), Want: []string{well}},

@@ -40,8 +40,9 @@ func oomdFamily() bundletest.Family {
 	oomd := "systemd-oomd-kill@app proven"
 	return bundletest.Family{Name: "systemd-oomd", Codes: []report.Code{report.SystemdOOMDKill, report.Exit137NotOOM}, Cases: []bundletest.RuleCase{
 		{Name: "killed by systemd-oomd", On: sigkillPod, Edit: bundletest.InOrder(withOOMD("kernel.log", endedScope, -time.Second), func(b *bundletest.Bundle) { b.Events = []corev1.Event{} }), Want: []string{oomd},
-			Text: []string{"memory pressure for /kubepods.slice being 61.56%", "no pod memory limit was reached"}},
-		{Name: "killed by systemd-oomd, by the kubelet's log", On: sigkillPod, Edit: withOOMD("kubelet.log", endedScope, -time.Second), Want: []string{oomd}, Text: []string{"kubelet:log"}},
+			Reason: "SystemdOOMD", CauseConfidence: report.Proven, Has: details{Values: []string{"/kubepods.slice 61.56%"}}},
+		{Name: "killed by systemd-oomd, by the kubelet's log", On: sigkillPod, Edit: withOOMD("kubelet.log", endedScope, -time.Second), Want: []string{oomd}, Reason: "SystemdOOMD",
+			CauseConfidence: report.Proven, Has: details{Values: []string{"kubelet:log"}}},
 		{Name: "killed by systemd-oomd, by systemd's line", On: sigkillPod, Edit: func(b *bundletest.Bundle) {
 			b.Files["nodes/smt2/kernel.log"] += b.End("app").FinishedAt.UTC().Format("2006-01-02T15:04:05.000000+0000") + " smt2 systemd[1]: " + b.ScopeName(b.EndedID("app")) + ": systemd-oomd killed 5 process(es) in this unit.\n"
 		}, Want: []string{oomd}},
@@ -50,10 +51,10 @@ func oomdFamily() bundletest.Family {
 			Want: []string{"systemd-oomd-kill@app likely"}},
 		{Name: "killed by Talos' controller", On: sigkillPod, Edit: withLine(func(b *bundletest.Bundle) string {
 			return `user: warning: [%s]: [talos] Sending SIGKILL to cgroup {"component": "controller-runtime", "controller": "runtime.OOMController", "cgroup": "/sys/fs/cgroup` + b.Dir(bundletest.PodGroup) + `"}`
-		}), Want: []string{"systemd-oomd-kill@ likely"}, Text: []string{"killed by Talos' OOM controller", "OOMConfig"}},
+		}), Want: []string{"systemd-oomd-kill@ likely"}, Reason: "TalosOOM", CauseConfidence: report.Likely, Has: details{Values: []string{"Talos", "OOMConfig"}}},
 		{Name: "ended when earlyoom killed", On: sigkillPod, Edit: bundletest.InOrder(func(b *bundletest.Bundle) { b.Events = []corev1.Event{} }, withLine(func(*bundletest.Bundle) string {
 			return `%s smt2 earlyoom[812]: sending SIGKILL to process 7378 uid 1000 "java": oom_score 156, oom_score_adj 995, VmRSS 4962 MiB, cmdline "java"`
-		})), Want: []string{"systemd-oomd-kill@app possible"}, Text: []string{"earlyoom killed process 7378 (java)"}},
+		})), Want: []string{"systemd-oomd-kill@app possible"}, Reason: "EarlyOOM", CauseConfidence: report.Possible, Has: details{Values: []string{"earlyoom 7378", "java"}}},
 		{Name: "ended by its probe when earlyoom killed", On: sigkillPod, Edit: withLine(func(*bundletest.Bundle) string {
 			return `%s smt2 earlyoom[812]: sending SIGKILL to process 7378 uid 1000 "java": oom_score 156, VmRSS 4962 MiB`
 		}), Want: []string{"exit-137-not-oom@app likely"}},
@@ -123,44 +124,55 @@ func nodeOOMFamily() bundletest.Family {
 	}
 	return bundletest.Family{Name: "a node out of memory", Codes: []report.Code{report.NodeOOM, report.NodeAllocatableOOM, report.ServiceMemoryLimitOOM, report.PodsOOMKilled}, Cases: []bundletest.RuleCase{
 		{Name: "a global kill of a pod that is known", On: bundletest.OOMPod, Node: true, Edit: withKill("global-6.12", asItIs), Want: []string{oom},
-			Text: []string{"process 333 (eat) of container app of pod shop/oom", "RAM 262014 − reserved 14154 + swap 0 kB / 4 = 247860", "222560 + 0 + 1863680 / 4096 + 1000 × (247860 / 1000) = 470015"}},
+			Reason: "NodeMemoryExhausted",
+			Has:    details{Values: []string{"333 eat shop/oom"}, Arithmetic: []string{"262014 − 14154 + 0 / 4 = 247860", "222560 + 0 + 1863680 / 4096 + 1000 × 247860 / 1000 = 470015"}}},
 		{Name: "a global kill of a pod that is gone, in a log that names no machine", On: bundletest.OOMPod, Node: true, Edit: withKill("global-6.12", elsewhere), Want: []string{"node-oom@ likely"}},
-		{Name: "a kill without a time of the program that was killed", On: sigkillPod, Node: true, Edit: bareLog("server"), Want: []string{"node-oom@ likely"}, Text: []string{"most likely in container app"}},
-		{Name: "a kill without a time of another program", On: sigkillPod, Node: true, Edit: bareLog("other"), Want: []string{"node-oom@ likely"}, Lacks: []string{"most likely in"}},
-		{Name: "a global kill of a pod that is gone, which an event names", On: bundletest.OOMPod, Node: true, Edit: bundletest.InOrder(withKill("global-6.12", elsewhere), systemOOMEvent(333)), Want: []string{oom}, Text: []string{bundletest.OtherUID}},
+		{Name: "a kill without a time of the program that was killed", On: sigkillPod, Node: true, Edit: bareLog("server"), Want: []string{"node-oom@ likely"},
+			Reason: "NodeMemoryExhausted", Wording: bundletest.InFigures},
+		{Name: "a kill without a time of another program", On: sigkillPod, Node: true, Edit: bareLog("other"), Want: []string{"node-oom@ likely"}, Reason: "NodeMemoryExhausted",
+			Wording: bundletest.InFigures},
+		{Name: "a global kill of a pod that is gone, which an event names", On: bundletest.OOMPod, Node: true, Edit: bundletest.InOrder(withKill("global-6.12", elsewhere), systemOOMEvent(333)), Want: []string{oom},
+			Reason: "NodeMemoryExhausted", Has: details{Values: []string{"00000000-0000-4000-8000-000000000009"}}},
 		{Name: "an event of another process", On: bundletest.OOMPod, Node: true, Edit: bundletest.InOrder(withKill("global-6.12", elsewhere), systemOOMEvent(334)), Want: []string{"node-oom@ likely"}},
 		{Name: "the limit of all pods, by the log alone", On: bundletest.OOMPod, Node: true, Edit: bundletest.InOrder(withKill("pod-6.12", func(b *bundletest.Bundle, s string) string {
 			return strings.ReplaceAll(s, "oom_memcg="+b.Dir(bundletest.PodGroup), "oom_memcg=/kubepods.slice")
-		}), (*bundletest.Bundle).ForgetTree), Want: []string{"node-allocatable-oom@ proven"}, Text: []string{"allocatable memory limit of"}},
-		{Name: "an event alone", On: bundletest.OOMPod, Node: true, Edit: bundletest.InOrder(withoutLog, systemOOMEvent(333)), Want: []string{"node-oom@ likely"}, Text: []string{`"name":"victims","text":"eat"`, "dmesg -T"}},
-		{Name: "kills at the limits of pods", On: bundletest.OOMPod, Node: true, Want: []string{pods}, Text: []string{"23 kills", "search the kubelet log for its UID"}},
+		}), (*bundletest.Bundle).ForgetTree), Want: []string{"node-allocatable-oom@ proven"}, Has: details{Values: []string{"67108864"}}},
+		{Name: "an event alone", On: bundletest.OOMPod, Node: true, Edit: bundletest.InOrder(withoutLog, systemOOMEvent(333)), Want: []string{"node-oom@ likely"},
+			Reason: "SystemOOM", Has: details{Values: []string{"eat"}, Commands: []string{"dmesg -T"}}},
+		{Name: "kills at the limits of pods", On: bundletest.OOMPod, Node: true, Want: []string{pods}, Has: details{Values: []string{"23"}}},
 		{Name: "a kill at a limit, by node-problem-detector alone", On: bundletest.OOMPod, Node: true, Edit: bundletest.InOrder(withoutLog, func(b *bundletest.Bundle) {
 			b.Events = []corev1.Event{{LastTimestamp: b.End("app").FinishedAt, InvolvedObject: corev1.ObjectReference{Kind: "Node", Name: b.Node}, Reason: "OOMKilling",
 				Message: "Memory cgroup out of memory: Killed process 1371 (eat) total-vm:783352kB, anon-rss:201844kB, file-rss:22852kB, shmem-rss:0kB, UID:0 pgtables:1012kB oom_score_adj:987"}}
-		}), Want: []string{pods}, Text: []string{"eat in container app of pod shop/oom"}},
+		}), Want: []string{pods}, Has: details{Values: []string{"eat shop/oom"}}},
 		{Name: "a kill for cpuset.mems", On: bundletest.OOMPod, Node: true, Edit: withKill("cpuset-6.12", asItIs), Want: nil},
-		{Name: "a kill at the limit of all pods", On: bundletest.OOMPod, Node: true, Edit: withKill("pod-6.12", toKubepods), Want: []string{allocatable}, Text: []string{"the limit that was reached", "6084868Ki − kubeReserved 412Mi = 5798891520"}},
+		{Name: "a kill at the limit of all pods", On: bundletest.OOMPod, Node: true, Edit: withKill("pod-6.12", toKubepods), Want: []string{allocatable},
+			Has: details{Values: []string{"kubeReserved"}, Arithmetic: []string{"6084868Ki − 412Mi = 5798891520"}}, Wording: bundletest.InEvidence},
 		{Name: "the counter of all pods", On: bundletest.OOMPod, Node: true, Edit: func(b *bundletest.Bundle) {
 			b.MemEvents(bundletest.KubepodsGroup, counted{"oom": 105}, counted{"oom": 2})
-		}, Want: []string{allocatable, pods}, Text: []string{`"value":"2"`}},
-		{Name: "the counter of a QoS class", On: bundletest.OOMPod, Node: true, Edit: func(b *bundletest.Bundle) { b.MemEvents(bundletest.QosGroup, counted{"oom": 105}, counted{"oom": 2}) }, Want: []string{allocatable, pods}, Text: []string{"kubepods-burstable.slice"}},
-		{Name: "the kubelet at the limit of its reservation", On: bundletest.OOMPod, Node: true, Edit: bundletest.InOrder(enforce, serviceKill(plain, "/podruntime.slice")), Want: []string{service}, Text: []string{"Set kubeReserved.memory to 200Mi"}},
-		{Name: "a service at a limit of its own", On: bundletest.OOMPod, Node: true, Edit: serviceKill(ofThisNode, "/system.slice/kubelet.service"), Want: []string{service}, Text: []string{"systemctl set-property kubelet.service MemoryMax=209715200"}},
+		}, Want: []string{allocatable, pods}, Has: details{Evidence: []string{"oom=2"}}},
+		{Name: "the counter of a QoS class", On: bundletest.OOMPod, Node: true, Edit: func(b *bundletest.Bundle) { b.MemEvents(bundletest.QosGroup, counted{"oom": 105}, counted{"oom": 2}) }, Want: []string{allocatable, pods},
+			Has: details{Values: []string{"/kubepods.slice/kubepods-burstable.slice"}}},
+		{Name: "the kubelet at the limit of its reservation", On: bundletest.OOMPod, Node: true, Edit: bundletest.InOrder(enforce, serviceKill(plain, "/podruntime.slice")), Want: []string{service},
+			Reason: "ReservationEnforced", Edits: []string{"kubeReserved.memory=200Mi"}, Has: details{Values: []string{"kubeReserved.memory 200Mi"}}},
+		{Name: "a service at a limit of its own", On: bundletest.OOMPod, Node: true, Edit: serviceKill(ofThisNode, "/system.slice/kubelet.service"), Want: []string{service},
+			Reason: "ServiceLimit", Has: details{Commands: []string{"systemctl set-property kubelet.service MemoryMax=209715200"}}},
 		{Name: "a service of another machine", On: bundletest.OOMPod, Node: true, Edit: serviceKill(ofAnother, "/podruntime.slice"), Want: nil},
 		{Name: "a service of who knows which machine", On: bundletest.OOMPod, Node: true, Edit: serviceKill(plain, "/podruntime.slice"), Want: []string{"service-memory-limit-oom@ likely"}},
-		{Name: "a service as the node ran out of memory", On: bundletest.OOMPod, Node: true, Edit: serviceKill(ofThisNode, ""), Want: []string{oom}, Text: []string{"process 989 (kubelet) of the host"}},
+		{Name: "a service as the node ran out of memory", On: bundletest.OOMPod, Node: true, Edit: serviceKill(ofThisNode, ""), Want: []string{oom}, Reason: "NodeMemoryExhausted",
+			Has: details{Values: []string{"989"}}},
 		{Name: "a service of another node that ran out of memory", On: bundletest.OOMPod, Node: true, Edit: serviceKill(ofAnother, ""), Want: nil},
 		{Name: "a pod at the limit of the container that the node runs in", On: bundletest.OOMPod, Node: true, Edit: withKill("pod-6.12", func(b *bundletest.Bundle, s string) string {
 			s = strings.ReplaceAll(s, "stats for "+b.Dir(bundletest.PodGroup), "stats for /docker/"+strings.Repeat("a", 64))
 			return strings.ReplaceAll(s, "oom_memcg="+b.Dir(bundletest.PodGroup), "oom_memcg=/docker/"+strings.Repeat("a", 64))
 		}), Want: []string{oom}},
-		{Name: "why this victim, on the pod's report", On: bundletest.OOMPod, Edit: onlyLog("global-6.12"), Want: []string{"node-oom@app proven"}, Text: []string{"the only eligible process", "247860"}},
+		{Name: "why this victim, on the pod's report", On: bundletest.OOMPod, Edit: onlyLog("global-6.12"), Want: []string{"node-oom@app proven"}, Reason: "NodeMemoryExhausted",
+			Has: details{Values: []string{"247860"}}, Wording: bundletest.InSummary},
 		{Name: "why this victim of two, on the pod's report", On: bundletest.OOMPod, Edit: withKill("global-6.12", func(_ *bundletest.Bundle, s string) string {
 			row := "[  116.456130] [    333]     0   333   707177   222560   222173        0       387  1863680        0          1000 eat\n"
 			return strings.Replace(s, row, "[  116.456129] [    200]     0   200   907177   240000   240000        0         0  1863680        0          -997 big one\n"+row, 1)
-		}), Want: []string{"node-oom@app proven"}, Text: []string{"the highest OOM score of 2", "used more memory but has oom_score_adj -997", "899.8 ‰ + 1000"}},
+		}), Want: []string{"node-oom@app proven"}, Reason: "NodeMemoryExhausted", Has: details{Values: []string{"2", "oom_score_adj -997", "899.8 1000"}}},
 		{Name: "a table that does not bear out the victim", On: bundletest.OOMPod, Edit: withKill("global-6.12", func(_ *bundletest.Bundle, s string) string {
 			return strings.Replace(s, "1863680        0          1000 eat\n", "1863680        0          -999 eat\n[  116.456131] [    200]     0   200   907177   240000   240000        0         0  1863680        0          0 big\n", 1)
-		}), Want: []string{"node-oom@app proven"}, Lacks: []string{"highest OOM score", "points"}},
+		}), Want: []string{"node-oom@app proven"}, Reason: "NodeMemoryExhausted", Wording: bundletest.InEvidence | bundletest.InSummary},
 	}}
 }

@@ -65,8 +65,10 @@ func oomLimitsFamily() bundletest.Family {
 	return bundletest.Family{Name: "OOM limits", Codes: oomLimitCodes, Cases: []bundletest.RuleCase{
 		{Name: "the container's own oom counter", On: childPod, Edit: bundletest.InOrder(withoutLog, withPodEvents(counted{"oom": 4, "oom_kill": 2}, nil), func(b *bundletest.Bundle) {
 			b.MemEvents("app", counted{"oom": 4, "oom_kill": 2}, counted{"oom": 4, "oom_kill": 2})
-		}), Want: []string{container}, Text: []string{"128Mi (134217728 bytes)", "memory.events.local"}},
-		{Name: "the pod's oom counter, one container with the pod's limit", On: bundletest.OOMPod, Edit: withoutLog, Want: []string{container}, Text: []string{"16 OOMs and 32 kills"}},
+		}), Want: []string{container}, Reason: "ContainerLimit", Edits: []string{"limits.memory=512Mi", "requests.memory=128Mi"},
+			Has: details{Values: []string{"128Mi 134217728"}, Parts: []string{"memory.events.local"}}},
+		{Name: "the pod's oom counter, one container with the pod's limit", On: bundletest.OOMPod, Edit: withoutLog, Want: []string{container}, Reason: "ContainerLimit",
+			CauseConfidence: report.Likely, Edits: []string{"limits.memory=512Mi", "requests.memory=128Mi"}, Has: details{Values: []string{"16 32"}}},
 		{Name: "the same with a log", On: bundletest.OOMPod, Want: []string{container}},
 		{Name: "nginx with a worker for each CPU of the node", On: bundletest.OOMPod, Edit: func(b *bundletest.Bundle) {
 			withoutLog(b)
@@ -75,9 +77,11 @@ func oomLimitsFamily() bundletest.Family {
 			k.Image, k.Resources.Limits = "registry.example/nginx:1.29", corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("2"), corev1.ResourceMemory: k.Resources.Limits[corev1.ResourceMemory]}
 			end := b.Status(k.Name).LastTerminationState.Terminated
 			end.StartedAt = metav1.NewTime(end.FinishedAt.Add(-3 * time.Second))
-		}, Want: []string{"container-memory-limit-oom@app proven"}, Reason: reasonWorkerPerCPU, CauseConfidence: report.Likely, Text: []string{`"reason":"WorkerPerCPU"`, "128 CPUs", `"argument":"worker_processes 2"`}},
+		}, Want: []string{"container-memory-limit-oom@app proven"}, Reason: reasonWorkerPerCPU, CauseConfidence: report.Likely,
+			Has: details{Values: []string{"128", "worker_processes 2"}}},
 		{Name: "the kernel log alone, the pod's cgroup named", On: bundletest.OOMPod, Edit: bundletest.InOrder(onlyLog("pod-6.12"), bundletest.WithEnd("app", "Error", 137)), Want: []string{container},
-			Text: []string{"the runtime missed the kill"}},
+			Reason: "ContainerLimit", CauseConfidence: report.Likely, Edits: []string{"limits.memory=512Mi", "requests.memory=128Mi"},
+			Has: details{Values: []string{"64Mi"}, Evidence: []string{"status.containerStatuses[app].lastState.terminated"}}},
 		{Name: "the kernel log alone, the container's cgroup named", On: bundletest.OOMPod, Edit: onlyLog("container-6.1"), Want: []string{container}},
 		{Name: "no memory.events.local, one container with the pod's limit", On: bundletest.OOMPod, Edit: bundletest.InOrder(withoutLog, func(b *bundletest.Bundle) { b.Drop(bundletest.PodGroup, "memory.events.local") }), Want: []string{container}},
 		{Name: "no memory.events.local, no limit of the pod", On: bundletest.OOMPod, Edit: bundletest.InOrder(withoutLog, func(b *bundletest.Bundle) {
@@ -90,7 +94,8 @@ func oomLimitsFamily() bundletest.Family {
 		}), Want: []string{"container-memory-limit-oom@a likely", "container-memory-limit-oom@b likely"}},
 		{Name: "the counts are of containers that are gone", On: bundletest.OOMPod, Edit: bundletest.InOrder(withoutLog, withPodEvents(counted{"oom": 16, "oom_kill": 32}, nil)), Want: []string{container}},
 
-		{Name: "a pod-level limit, two containers", On: bundletest.PodLimitPod, Want: []string{"pod-memory-limit-oom@a proven", "pod-memory-limit-oom@b proven"}, Text: []string{"160Mi (167772160 bytes)"}},
+		{Name: "a pod-level limit, two containers", On: bundletest.PodLimitPod, Want: []string{"pod-memory-limit-oom@a proven", "pod-memory-limit-oom@b proven"},
+			Reason: "PodLimit", Edits: []string{"limits.memory=640Mi", "requests.memory=160Mi"}, Has: details{Values: []string{"160Mi 167772160"}}},
 		{Name: "a pod-level limit by the counters", On: bundletest.PodLimitPod, Edit: withoutLog, Want: []string{"pod-memory-limit-oom@a proven", "pod-memory-limit-oom@b proven"}},
 		{Name: "the sum of app and sidecar", On: bundletest.SidecarPod, Edit: bundletest.InOrder(withoutLog, withPodEvents(counted{"oom": 2, "oom_kill": 2}, counted{"oom": 2}), sidecarDied),
 			Want: []string{"pod-memory-limit-oom@proxy proven"}},
@@ -113,7 +118,7 @@ func oomLimitsFamily() bundletest.Family {
 
 		{Name: "the limit of all pods, by its counter", On: bundletest.OOMPod, Edit: bundletest.InOrder(withoutLog, withPodEvents(counted{"oom_kill": 2}, nil), func(b *bundletest.Bundle) {
 			b.MemEvents(bundletest.KubepodsGroup, counted{"oom": 105, "oom_kill": 225}, counted{"oom": 1})
-		}), Want: []string{"node-allocatable-oom@app likely"}, Text: []string{"5798891520"}},
+		}), Want: []string{"node-allocatable-oom@app likely"}, Has: details{Values: []string{"5798891520"}}},
 		{Name: "the limit of the QoS slice, by its counter", On: bundletest.OOMPod, Edit: bundletest.InOrder(withoutLog, withPodEvents(counted{"oom_kill": 2}, nil), func(b *bundletest.Bundle) {
 			b.MemEvents(bundletest.QosGroup, counted{"oom": 105, "oom_kill": 225}, counted{"oom": 1})
 		}), Want: []string{"node-allocatable-oom@app likely"}},
@@ -125,7 +130,7 @@ func oomLimitsFamily() bundletest.Family {
 			b.Files[log] = strings.ReplaceAll(b.Files[log], "oom_memcg="+b.Dir(bundletest.PodGroup), "oom_memcg=/docker/"+nodeID)
 			b.Files[log] = strings.ReplaceAll(b.Files[log], "stats for "+b.Dir(bundletest.PodGroup), "stats for /docker/"+nodeID)
 			b.Files[log] = strings.ReplaceAll(b.Files[log], "task_memcg=/kubepods.slice", "task_memcg=/docker/"+nodeID+"/kubepods.slice")
-		}), Want: []string{"node-oom@app proven"}, Text: []string{`"reason":"NodeCgroupLimit"`, "is itself a container and hit its memory limit", "docker update --memory", "abababababab"}},
+		}), Want: []string{"node-oom@app proven"}, Reason: "NodeCgroupLimit", Has: details{Commands: []string{"docker update --memory", "abababababab"}}},
 		{Name: "the limit of a node that is itself a container, by its counter", On: bundletest.OOMPod, Edit: bundletest.InOrder(withoutLog, withPodEvents(counted{"oom_kill": 2}, nil), func(b *bundletest.Bundle) {
 			for file, text := range maps.Clone(b.Files) {
 				if strings.Contains(file, "/sys/fs/cgroup/kubepods.slice/") {
@@ -146,18 +151,20 @@ func oomLimitsFamily() bundletest.Family {
 				ObjectMeta:     metav1.ObjectMeta{Name: "smt2.1", Namespace: "default"},
 				InvolvedObject: corev1.ObjectReference{Kind: "Node", Name: "smt2"}, Reason: "SystemOOM", Message: "System OOM encountered, victim process: eat, pid: 333",
 			})
-		}), Want: []string{"node-oom@app likely"}, Text: []string{"victim process: eat"}},
+		}), Want: []string{"node-oom@app likely"}, Reason: "NodeMemoryExhausted", Has: details{Values: []string{"eat"}, Evidence: []string{"SystemOOM"}}},
 		{Name: "kills without an OOM at any level", On: bundletest.OOMPod, Edit: bundletest.InOrder(withoutLog, withPodEvents(counted{"oom_kill": 2}, nil)), Want: []string{"node-oom@app likely"}},
 		{Name: "SystemOOM without a kill in the pod", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {
 			b.Events = append(b.Events, corev1.Event{InvolvedObject: corev1.ObjectReference{Kind: "Node", Name: "smt2"}, Reason: "SystemOOM", Message: "System OOM encountered, victim process: eat, pid: 333"})
 		}, Want: []string{"memory-healthy@ proven"}},
 		{Name: "a global OOM of an init container", On: initPod, Edit: func(b *bundletest.Bundle) { b.KernelLog(b.Block("global-6.12", b.EndedID("migrate"))) }, Want: []string{"node-oom@migrate proven"}},
 
-		{Name: "cpuset.mems", On: bundletest.OOMPod, Edit: onlyLog("cpuset-6.12"), Want: []string{"numa-constrained-oom@app proven"}, Text: []string{"only NUMA node 1 was allowed (cpuset.mems)"}},
-		{Name: "a memory policy", On: bundletest.OOMPod, Edit: onlyLog("mempolicy-6.1"), Want: []string{"numa-constrained-oom@app proven"}, Text: []string{"only NUMA node 1 was allowed (memory policy)"}},
+		{Name: "cpuset.mems", On: bundletest.OOMPod, Edit: onlyLog("cpuset-6.12"), Want: []string{"numa-constrained-oom@app proven"}, Reason: "CpusetMems",
+			Has: details{Values: []string{"1 cpuset.mems"}}},
+		{Name: "a memory policy", On: bundletest.OOMPod, Edit: onlyLog("mempolicy-6.1"), Want: []string{"numa-constrained-oom@app proven"}, Reason: "MemoryPolicy",
+			Has: details{Values: []string{"1"}}},
 
 		{Name: "a group that the application made", On: childPod, Edit: bundletest.InOrder(withoutLog, withNestedJob(counted{"oom": 3, "oom_kill": 2}, counted{"oom": 3, "oom_kill": 2}, "67108864")),
-			Want: []string{"nested-cgroup-oom@app proven"}, Text: []string{`\"job\"`, "64Mi (67108864 bytes)"}},
+			Want: []string{"nested-cgroup-oom@app proven"}, Has: details{Values: []string{"64Mi 67108864"}}},
 		{Name: "a group that the application made, killed at the container's limit", On: childPod, Edit: bundletest.InOrder(withoutLog, withPodEvents(counted{"oom": 3, "oom_kill": 2}, nil), func(b *bundletest.Bundle) {
 			withNestedJob(counted{"oom_kill": 2}, counted{"oom_kill": 2}, "max")(b)
 			b.MemEvents("app", counted{"oom": 3, "oom_kill": 2}, counted{"oom": 3})
@@ -185,25 +192,30 @@ func oomLimitsFamily() bundletest.Family {
 		}), Want: []string{"container-memory-limit-oom@app likely"}},
 		{Name: "no sign of an OOM", On: bundletest.ThrottledPod, Want: []string{"memory-healthy@ proven"}},
 
-		{Name: "an init container at its own limit", On: initPod, Want: []string{"init-container-oom@migrate proven"}, Text: []string{"at its own memory limit of 64Mi (67108864 bytes)"}},
-		{Name: "an init container that the pod waits for", On: initPod, Edit: func(b *bundletest.Bundle) { b.Pod().Status.Phase = corev1.PodPending }, Want: []string{"init-container-oom@migrate proven"}, Text: []string{"after this init container succeeds"}},
+		{Name: "an init container at its own limit", On: initPod, Want: []string{"init-container-oom@migrate proven"}, Reason: "ContainerLimit", CauseConfidence: report.Likely,
+			Edits: []string{"limits.memory=512Mi", "requests.memory=64Mi"}, Has: details{Values: []string{"64Mi 67108864"}}},
+		{Name: "an init container that the pod waits for", On: initPod, Edit: func(b *bundletest.Bundle) { b.Pod().Status.Phase = corev1.PodPending }, Want: []string{"init-container-oom@migrate proven"},
+			Reason: "ContainerLimit", CauseConfidence: report.Likely, Edits: []string{"limits.memory=512Mi", "requests.memory=64Mi"}},
 		{Name: "an init container beside a sidecar that was started before it", On: initPod, Edit: func(b *bundletest.Bundle) {
 			always := corev1.ContainerRestartPolicyAlways
 			proxy := corev1.Container{Name: "proxy", RestartPolicy: &always, Resources: *b.Container("app").Resources.DeepCopy()}
 			b.Pod().Spec.InitContainers = append([]corev1.Container{proxy}, b.Pod().Spec.InitContainers...)
-		}, Want: []string{"init-container-oom@migrate proven"}, Text: []string{"at the pod's memory limit of 64Mi"}},
+		}, Want: []string{"init-container-oom@migrate proven"}, Reason: "PodLimit", Edits: []string{"limits.memory=512Mi", "requests.memory=64Mi"},
+			Has: details{Values: []string{"64Mi"}}},
 		{Name: "an init container before a sidecar that was not started", On: initPod, Edit: func(b *bundletest.Bundle) {
 			always := corev1.ContainerRestartPolicyAlways
 			proxy := corev1.Container{Name: "proxy", RestartPolicy: &always, Resources: *b.Container("app").Resources.DeepCopy()}
 			b.Pod().Spec.InitContainers = append(b.Pod().Spec.InitContainers, proxy)
-		}, Want: []string{"init-container-oom@migrate proven"}, Text: []string{"at its own memory limit of 64Mi"}},
+		}, Want: []string{"init-container-oom@migrate proven"}, Reason: "ContainerLimit", CauseConfidence: report.Likely,
+			Edits: []string{"limits.memory=512Mi", "requests.memory=64Mi"}, Has: details{Values: []string{"64Mi"}}},
 		{Name: "an init container at its own limit, by the counters", On: initPod, Edit: bundletest.InOrder(withoutLog, bundletest.WithEnd("migrate", facts.ReasonOOMKilled, 137)), Want: []string{"init-container-oom@migrate proven"}},
 
-		{Name: "a volume outlives the container", On: tmpfsPod, Want: []string{"container-start-oom@app proven"}, Text: []string{"58.61Mi (61456384 bytes)", "sizeLimit 200Mi"}},
+		{Name: "a volume outlives the container", On: tmpfsPod, Want: []string{"container-start-oom@app proven"}, Reason: "MemoryVolumeFull",
+			Edits: []string{"Pod shop/oom-tmpfs-2 create"}, Has: details{Values: []string{"58.61Mi 61456384", "sizeLimit 200Mi"}}},
 		{Name: "a start that failed for another reason", On: tmpfsPod, Edit: bundletest.InOrder(withoutLog, withPodEvents(nil, nil)), Want: nil},
 		{Name: "a start that the runtime calls an OOM, nothing left behind", On: tmpfsPod, Edit: bundletest.InOrder(bundletest.OnlyAPI, func(b *bundletest.Bundle) {
 			b.End("app").Message = "failed to create containerd task: runc create failed: container init was OOM-killed (memory limit too low?): unknown"
-		}), Want: []string{"container-start-oom@app likely"}, Text: []string{`"reason":"MemoryLimitTooSmall"`}},
+		}), Want: []string{"container-start-oom@app likely"}, Reason: "MemoryLimitTooSmall", Edits: []string{"limits.memory=128Mi", "requests.memory=128Mi"}},
 		{Name: "a SystemOOM at the end, no counters", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.OnlyAPI, func(b *bundletest.Bundle) {
 			at := b.End("app").FinishedAt
 			b.Events = append(b.Events, corev1.Event{ObjectMeta: metav1.ObjectMeta{Name: "smt2.2", Namespace: "default"}, LastTimestamp: at,
@@ -212,13 +224,15 @@ func oomLimitsFamily() bundletest.Family {
 		{Name: "a SystemOOM at the end, of a kubelet that says so of every OOM", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.OnlyAPI, bundletest.WithVersion("v1.20.4"), func(b *bundletest.Bundle) {
 			b.End("app").Reason = "OOM Killed"
 			withNodeOOM(b, b.End("app").FinishedAt.Time)
-		}), Want: []string{"container-memory-limit-oom@app likely"}, Text: []string{"kills at limits as SystemOOM"}},
+		}), Want: []string{"container-memory-limit-oom@app likely"}, Reason: "ContainerLimit", CauseConfidence: report.Likely,
+			Edits: []string{"limits.memory=512Mi", "requests.memory=128Mi"}, Has: details{Values: []string{"SystemOOM"}}},
 		{Name: "the same on the node's report", On: bundletest.OOMPod, Node: true, Edit: bundletest.InOrder(bundletest.OnlyAPI, bundletest.WithVersion("v1.20.4"), func(b *bundletest.Bundle) {
 			withNodeOOM(b, b.End("app").FinishedAt.Time)
 		}), Want: []string{"node-oom@ possible"}},
 		{Name: "the limit was resized after the kill", On: bundletest.OOMPod, Edit: func(b *bundletest.Bundle) {
 			b.Put(bundletest.PodGroup, "memory.max", "268435456")
-		}, Want: []string{container}, Text: []string{"own memory limit of 128Mi (134217728 bytes)"}},
+		}, Want: []string{container}, Reason: "ContainerLimit", CauseConfidence: report.Likely, Edits: []string{"limits.memory=512Mi", "requests.memory=128Mi"},
+			Has: details{Values: []string{"128Mi 134217728"}}},
 		{Name: "a start that failed with room to spare", On: tmpfsPod, Edit: bundletest.InOrder(withoutLog, func(b *bundletest.Bundle) {
 			b.Put(bundletest.PodGroup, "memory.current", "2097152")
 			b.Set(bundletest.PodGroup, "memory.stat", map[string]int64{"anon": 200_000, "file": 0, "shmem": 0})
@@ -228,7 +242,8 @@ func oomLimitsFamily() bundletest.Family {
 		{Name: "the pod's limit in the cgroup of a container without one", On: bundletest.PodLimitPod, Edit: func(b *bundletest.Bundle) {
 			id := b.EndedID("a")
 			b.KernelLog(strings.ReplaceAll(b.Block("pod-6.12", id), "oom_memcg="+b.Dir(bundletest.PodGroup), "oom_memcg="+b.Dir(bundletest.PodGroup)+"/"+b.ScopeName(id)))
-		}, Loose: true, Want: []string{"container-memory-limit-oom@a proven"}, Text: []string{"at the pod's memory limit", `{"spec":{"resources":{"limits":{"memory":"640Mi"}`}},
+		}, Loose: true, Want: []string{"container-memory-limit-oom@a proven"}, Reason: "PodLimit", Edits: []string{"limits.memory=640Mi", "requests.memory=160Mi"},
+			Has: details{Commands: []string{`{"spec":{"resources":{"limits":{"memory":"640Mi"}`}}},
 		{Name: "a container that two restarts ago cannot be told from its neighbour", On: bundletest.PodLimitPod, Edit: func(b *bundletest.Bundle) {
 			b.ForgetTree()
 			b.KernelLog(b.Block("pod-6.12", strings.Repeat("0f", 32)))

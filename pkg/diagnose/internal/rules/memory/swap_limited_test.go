@@ -16,11 +16,12 @@ func swapFamily() bundletest.Family {
 		b.Swaps("app", "23126016", 4<<20, 2<<30)
 	}
 	return bundletest.Family{Name: "swap", Codes: []report.Code{report.SwapLimited}, Cases: []bundletest.RuleCase{
-		{Name: "in proportion to the request", On: bundletest.CachePod, Edit: given, Want: []string{limited}, Text: []string{"(23126016 bytes)", "67108864 / 6230904832 × 2147483648", "uses 4Mi"}},
+		{Name: "in proportion to the request", On: bundletest.CachePod, Edit: given, Want: []string{limited},
+			Has: details{Values: []string{"23126016", "67108864 6230904832 2147483648", "4Mi"}}},
 		{Name: "the limit of swap met", On: bundletest.CachePod, Edit: func(b *bundletest.Bundle) {
 			given(b)
 			b.Put("app", "memory.swap.events", "high 0\nmax 17\nfail 17")
-		}, Want: []string{limited}, Text: []string{"prevented swapping 17 times"}},
+		}, Want: []string{limited}, Has: details{Values: []string{"17"}}},
 		{Name: "NoSwap", On: bundletest.CachePod, Want: nil},
 		{Name: "LimitedSwap, but its request is its limit", On: bundletest.CachePod, Edit: func(b *bundletest.Bundle) {
 			given(b)
@@ -32,7 +33,7 @@ func swapFamily() bundletest.Family {
 		{Name: "a container older than the setting", On: bundletest.CachePod, Edit: func(b *bundletest.Bundle) {
 			given(b)
 			b.Put("app", "memory.swap.max", "0")
-		}, Want: []string{"swap-limited@app likely"}, Text: []string{"would now set 23126016"}},
+		}, Want: []string{"swap-limited@app likely"}, Has: details{Values: []string{"23126016", "67108864"}}},
 		{Name: "the node's swap not known", On: bundletest.CachePod, Edit: func(b *bundletest.Bundle) {
 			given(b)
 			delete(b.Files, b.Root("proc/meminfo"))

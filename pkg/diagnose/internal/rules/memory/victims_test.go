@@ -55,10 +55,11 @@ func oomQueueFamily() bundletest.Family {
 		report.NodeOOMNext,
 	}, Cases: []bundletest.RuleCase{
 		{Name: "the pod's process is the first", On: bundletest.ThrottledPod, Edit: app(withProcess(500, "labtool", "app", 5876, "995"), withProcess(7, "kubelet", hostDaemon, 90000, "-999")),
-			Want: []string{first}, Text: []string{"process 500 (labtool) of container app", "1469 + 0 + 40960 / 4096 + 995 × (1521217 / 1000) = 1514874", "1000 − 1000 × 33554432 / 6230904832 = 995"}},
+			Want: []string{first},
+			Has:  details{Values: []string{"500 labtool"}, Arithmetic: []string{"1469 + 0 + 40960 / 4096 + 995 × 1521217 / 1000 = 1514874", "1000 − 1000 × 33554432 / 6230904832 = 995"}}},
 		{Name: "with pages of 64 KiB", On: bundletest.ThrottledPod, Edit: app(withProcess(500, "labtool", "app", 5888, "995"), func(b *bundletest.Bundle) {
 			b.Files[b.Root("proc/meminfo")] = "MemTotal: 6084864 kB\nMemFree: 640000 kB\nMemAvailable: 704000 kB\nBuffers: 64 kB\nCached: 320000 kB\nActive: 1280 kB\nInactive: 1920 kB\nAnonPages: 128 kB\nMapped: 64 kB\nSwapTotal: 0 kB\n"
-		}), Want: []string{first}, Text: []string{"(6084864 + 0) kB / 64 = 95076", "92 + 0 + 40960 / 65536 + 995 × (95076 / 1000) = 94617"}},
+		}), Want: []string{first}, Has: details{Arithmetic: []string{"6084864 + 0 / 64 = 95076", "92 + 0 + 40960 / 65536 + 995 × 95076 / 1000 = 94617"}}},
 		{Name: "another pod's is", On: bundletest.ThrottledPod, Edit: app(bundletest.WithOther("hog", 0, "1"), withProcess(500, "labtool", "app", 5876, "995"), withProcess(501, "eat", bundletest.OtherScope, 4, "1000")), Want: nil},
 		{Name: "a daemon without protection is, before a Guaranteed pod", On: bundletest.ExclusivePod, Edit: app(withProcess(500, "labtool", "app", 107020, "-997"), withProcess(7, "daemon", hostDaemon, 300<<10, "0")), Want: nil},
 		{Name: "of equals the younger one", On: bundletest.ThrottledPod, Edit: app(bundletest.WithOther("hog", 0, "1"), withProcess(500, "labtool", "app", 100, "995"), withProcess(400, "eat", bundletest.OtherScope, 100, "995")), Want: []string{first}},
@@ -75,11 +76,13 @@ func oomQueueFamily() bundletest.Family {
 			}
 		}), Want: nil},
 		{Name: "nothing of /proc was read", On: bundletest.ThrottledPod, Edit: app(), Want: nil},
-		{Name: "a name with escape codes", On: bundletest.ThrottledPod, Edit: app(withProcess(500, "a\x1b[2J b", "app", 100, "995")), Want: []string{first}, Text: []string{`a\\x1b[2J b`}},
+		{Name: "a name with escape codes", On: bundletest.ThrottledPod, Edit: app(withProcess(500, "a\x1b[2J b", "app", 100, "995")), Want: []string{first},
+			Has: details{Parts: []string{`a\x1b[2J`}}},
 		{Name: "on the node's report, a daemon is the first", On: bundletest.ExclusivePod, Node: true, Edit: app(withProcess(500, "labtool", "app", 107020, "-997"), withProcess(7, "daemon", hostDaemon, 300<<10, "0")),
-			Want: []string{"node-oom-next@ likely"}, Text: []string{`"kind":"Node"`, "process 7 (daemon) of the host", "50.5 ‰ + 0"}},
+			Want: []string{"node-oom-next@ likely"}, Has: details{Subjects: []string{"Node"}, Values: []string{"7", "50.5 0"}}},
 		{Name: "on the node's report", On: bundletest.ThrottledPod, Node: true, Edit: app(withProcess(500, "labtool", "app", 5876, "995")), Want: []string{first}},
-		{Name: "on the node's report, a pod that the API does not show", On: bundletest.ThrottledPod, Node: true, Edit: app(withProcess(500, "eat", bundletest.OtherScope, 5876, "995")), Want: []string{"node-oom-next@ likely"}, Text: []string{bundletest.OtherUID}},
+		{Name: "on the node's report, a pod that the API does not show", On: bundletest.ThrottledPod, Node: true, Edit: app(withProcess(500, "eat", bundletest.OtherScope, 5876, "995")), Want: []string{"node-oom-next@ likely"},
+			Has: details{Values: []string{"00000000-0000-4000-8000-000000000009"}}},
 		{Name: "on the node's report, no process", On: bundletest.ThrottledPod, Node: true, Edit: app(), Want: nil},
 	}}
 }
@@ -88,8 +91,9 @@ func oomScoreFamily() bundletest.Family {
 	adj := "oom-score-adj-differs@app proven"
 	return bundletest.Family{Name: "oom_score_adj", Codes: []report.Code{report.OOMScoreAdjDiffers}, Cases: []bundletest.RuleCase{
 		{Name: "a lower value", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(noProcesses, withProcess(500, "labtool", "app", 100, "-500"), withProcess(501, "child", "app", 100, "995")), Want: []string{adj},
-			Text: []string{"1 of 2 processes", "500 (labtool) has -500", "kills other processes instead", "= 995"}},
-		{Name: "a higher value", On: bundletest.ThrottledPod, Edit: withProcess(500, "renderer", "app", 100, "1000"), Want: []string{adj}, Text: []string{"has 1000", "kills it before other processes"}},
+			Has: details{Values: []string{"1 2", "500 labtool -500", "995"}}},
+		{Name: "a higher value", On: bundletest.ThrottledPod, Edit: withProcess(500, "renderer", "app", 100, "1000"), Want: []string{adj}, Has: details{Values: []string{"1000"}},
+			Wording: bundletest.InSummary},
 		{Name: "another value, which the kernel's own figure contradicts", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(withProcess(500, "labtool", "app", 100, "995"), func(b *bundletest.Bundle) {
 			b.Files[b.Root("proc/500/oom_score_adj")] = "-995\n"
 		}), Want: nil},
@@ -108,6 +112,7 @@ func oomScoreFamily() bundletest.Family {
 			b.Event("ResizeCompleted", "", "Pod resize completed: {}", bundletest.Captured)
 		}), Want: nil},
 		{Name: "another value where the capacity is not known", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(withProcess(500, "labtool", "app", 100, "-500"), func(b *bundletest.Bundle) { b.Nodes = nil }), Want: nil},
-		{Name: "another value of a Guaranteed pod", On: bundletest.ExclusivePod, Edit: withProcess(500, "labtool", "app", 100, "0"), Want: []string{adj}, Text: []string{"oom_score_adj of -997", "Guaranteed = -997"}},
+		{Name: "another value of a Guaranteed pod", On: bundletest.ExclusivePod, Edit: withProcess(500, "labtool", "app", 100, "0"), Want: []string{adj},
+			Has: details{Values: []string{"oom_score_adj -997", "Guaranteed -997"}}},
 	}}
 }

@@ -1,6 +1,7 @@
 package termination_test
 
 import (
+	"flag"
 	"slices"
 	"testing"
 	"time"
@@ -19,6 +20,10 @@ var (
 	tmpfsPod   = bundletest.Recorded("smt2-k612/bundle", "shop", "oom-tmpfs") // cannot start: 59 of 64Mi are tmpfs
 	sigkillPod = bundletest.Recorded("smt2-k612/bundle", "shop", "sigkill")   // exit 137 after a liveness probe, no OOM
 )
+
+type details = bundletest.Details
+
+var _ = flag.Bool("update", false, "rewrite the golden files")
 
 func families() []bundletest.Family {
 	return []bundletest.Family{endsFamily(), backOffFamily(), keepsEndingFamily(), notGoneFamily(), gateFamily(), sidecarFamily()}
@@ -40,6 +45,8 @@ func findings(b *bundletest.Bundle, node bool) []report.Finding {
 }
 
 func TestRules(t *testing.T) { bundletest.Run(t, families(), findings) }
+
+func TestCasesAssertNoProse(t *testing.T) { bundletest.ForbidProse(t, families()) }
 
 // Every code has data of its own and a neighbour where it stays silent.
 func TestEveryCodeHasItsData(t *testing.T) {
