@@ -1,0 +1,243 @@
+package unwrap
+
+import (
+	"html"
+	"slices"
+	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
+)
+
+// Block is a run of lines without their wrappers. Each line ends in a newline.
+type Block struct {
+	Text []byte
+	// Line is the number of its first line in the whole text.
+	Line int
+	// Prose looks like sentences. So do some messages of programs, which a reader of logs may want.
+	Prose bool
+	// Continues is true if no fence, tag or prompt separates the block from the one before.
+	Continues bool
+}
+
+// Blocks splits a decoded text.
+func Blocks(text []byte) []Block {
+	var s splitter
+	for i, line := range strings.Split(normalize(string(text)), "\n") {
+		s.number = i + 1
+		s.read(line)
+	}
+	s.flush()
+	return s.blocks
+}
+
+const noBreakSpace = "\u00a0"
+
+var (
+	color = lazyregexp.New("\x1b\\[[0-9;?]*[A-Za-z]")
+	// plainText undoes what editors, browsers and terminals do to characters.
+	plainText = []string{
+		"\r\r\n", "\n", "\r\n", "\n", "\r", "\n", "\u2028", "\n", "\u0085", "\n",
+		noBreakSpace, " ", "\u202f", " ", "\u2007", " ", "\u200b", "", "\ufeff", "",
+	}
+	curlyValue = lazyregexp.New(`(?m)(^[ -]*|[:,\[{] ?)[“”]([^“”"\n]*)[“”]( *$|[:,\]}])`)
+)
+
+func normalize(text string) string {
+	text = strings.NewReplacer(plainText...).Replace(text)
+	if strings.Contains(text, "\x1b") {
+		text = color().ReplaceAllString(text, "")
+	}
+	// Only the quotes around a whole key or value are syntax. Two matches can share a separator, so it takes two passes.
+	for pass := 0; pass < 2 && strings.Contains(text, "”"); pass++ {
+		text = curlyValue().ReplaceAllString(text, `$1"$2"$3`)
+	}
+	return text
+}
+
+// splitter collects the lines between two wrappers.
+type splitter struct {
+	blocks []Block
+	number int
+
+	lines []string
+	first int
+	// fence is the mark that ends the open fence, and fenceIndent the indentation of the mark that began it.
+	fence       string
+	fenceIndent int
+	// quotes is how many quote marks the collected lines have.
+	quotes int
+}
+
+var (
+	fenceMark = lazyregexp.New("`{3,}|^ *~{3,}|\\{noformat\\}|\\{code(?::[^}]*)?\\}|(?i:<pre[^>]*>(?:<code[^>]*>)?)")
+	language  = lazyregexp.New(`^ ?[\w+-]*(?: +\w+=.*)?$`)
+	htmlTags  = lazyregexp.New(`(?i)<summary>.*</summary>|<!--.*-->|</?(?:details|summary|p|br|div|blockquote|code)(?: [^>]*)?/?>`)
+)
+
+const endOfPre = "</pre>"
+
+func (s *splitter) read(line string) {
+	if s.fence != "" {
+		s.readFenced(line)
+		return
+	}
+	content, quotes := cutQuotes(line, len(line))
+	if quotes != s.quotes && strings.TrimSpace(line) != "" {
+		s.flush()
+		s.quotes = quotes
+	}
+	if start := strings.TrimSpace(content); strings.HasPrefix(start, "<") || strings.HasSuffix(start, "</details>") {
+		if rest := htmlTags().ReplaceAllString(content, ""); rest != content {
+			if !strings.HasPrefix(start, "<") {
+				s.add(rest)
+				rest = ""
+			}
+			s.flush()
+			content = rest
+		}
+	}
+	var at []int
+	if strings.ContainsAny(content, "`~{<") {
+		at = fenceMark().FindStringIndex(content)
+	}
+	if at == nil || isInValue(content[:at[0]]) {
+		s.add(content)
+		return
+	}
+	s.add(content[:at[0]])
+	s.flush()
+	s.fence, s.fenceIndent = closingMark(strings.TrimSpace(content[at[0]:at[1]])), indentOf(content)
+	if rest := strings.TrimRight(content[at[1]:], " \t"); !language().MatchString(rest) { // Slack begins the content on this line
+		s.addFenced(rest, true)
+	}
+}
+
+// isInValue reports whether a fence that follows this text is a part of an indented value, such as a program's message.
+func isInValue(before string) bool { return indentOf(before) > 0 && strings.Contains(before, ":") }
+
+func closingMark(opening string) string {
+	switch {
+	case opening[0] == '<':
+		return endOfPre
+	case strings.HasPrefix(opening, "{code"):
+		return "{code}"
+	}
+	return opening
+}
+
+func (s *splitter) readFenced(line string) {
+	content, _ := cutQuotes(line, s.quotes)
+	s.addFenced(content[min(s.fenceIndent, indentOf(content)):], false)
+}
+
+func (s *splitter) addFenced(line string, opening bool) {
+	before, after, closes := strings.Cut(line, s.fence)
+	const maxFenceIndent = 3 // CommonMark
+	if strings.TrimSpace(before) == "" {
+		closes = closes && len(before) <= maxFenceIndent
+	} else if !opening && s.fence != endOfPre {
+		closes = closes && strings.Trim(after, "` ") == ""
+	}
+	if closes {
+		line = before
+	}
+	if s.fence == endOfPre {
+		line = html.UnescapeString(strings.TrimSuffix(line, "</code>"))
+	}
+	s.add(line)
+	if closes {
+		s.flush()
+		s.fence = ""
+	}
+}
+
+// cutQuotes removes up to limit quote marks. It leaves the blank after the last, which is removed with the margin.
+func cutQuotes(line string, limit int) (content string, quotes int) {
+	for ; quotes < limit; quotes++ {
+		rest, found := strings.CutPrefix(strings.TrimPrefix(line, " "), ">")
+		if !found {
+			break
+		}
+		line = rest
+	}
+	return line, quotes
+}
+
+func (s *splitter) add(line string) {
+	if len(s.lines) == 0 {
+		if strings.TrimSpace(line) == "" {
+			return
+		}
+		s.first = s.number
+	}
+	s.lines = append(s.lines, line)
+}
+
+// flush turns the collected lines into blocks, one or more for each command's output.
+func (s *splitter) flush() {
+	lines, from := withoutMargin(s.lines), 0
+	s.lines = nil
+	for i := range lines {
+		if isPrompt(lines[i:]) {
+			s.blocks = appendBlocks(s.blocks, lines[from:i], s.first+from)
+			from = i + 1
+		}
+	}
+	s.blocks = appendBlocks(s.blocks, lines[from:], s.first+from)
+}
+
+func isBlank(line string) bool { return strings.TrimSpace(line) == "" }
+
+func indentOf(line string) int { return len(line) - len(strings.TrimLeft(line, " \t")) }
+
+// withoutMargin removes the quote marks and the indentation that all lines share, and the backticks of inline code around them.
+func withoutMargin(lines []string) []string {
+	for len(lines) > 0 && isBlank(lines[len(lines)-1]) {
+		lines = lines[:len(lines)-1]
+	}
+	if len(lines) == 0 {
+		return nil
+	}
+	if !slices.ContainsFunc(lines, func(line string) bool { return !isBlank(line) && line[0] != '>' }) {
+		for i := range lines {
+			lines[i], _ = cutQuotes(lines[i], len(lines[i]))
+		}
+	}
+	margin := -1
+	for _, line := range lines {
+		if !isBlank(line) && (margin < 0 || indentOf(line) < margin) {
+			margin = indentOf(line)
+		}
+	}
+	for i, line := range lines {
+		lines[i] = line[min(max(margin, 0), indentOf(line)):]
+	}
+	for i, line := range lines {
+		if strings.Count(line, "`") == 1 && (line[0] == '`' || line[len(line)-1] == '`') {
+			lines[i] = strings.Trim(line, "`")
+		}
+	}
+	return lines
+}
+
+const commands = `(?:sudo |watch )?(?:kubectl|kubecolor|oc|k|kc|kd|kg|helm|kustomize|cat|journalctl|dmesg|talosctl|microk8s|k3s|minikube)(?:\.exe|\.kubectl)?(?: |$)`
+
+var (
+	// prompt matches "$ x", "me@host:~$ x", "[me@host dir]# x", "PS C:\> x", "host% kubectl" and a kubectl command alone.
+	prompt = lazyregexp.New(`^(?:[$%❯➜λ](?: |$)|(?:\(\S+\) )?(?:\[[\w.-]+@[^\]]*\]|[\w.-]+@[\w.-]+[: ][^$#%]{0,80})[$#%](?: |$)|(?:PS )?[A-Z]:\\[^>]*>|` +
+		`(?:[^#\s"{][^"]{0,80}?)?(?:[$%>❯»]|\S#) ?` + commands + `|(?:sudo )?(?:kubectl|oc|helm|kustomize|journalctl) [a-z-])`)
+	rootPrompt   = lazyregexp.New(`^# ?` + commands)
+	beginsObject = lazyregexp.New(`^(?:apiVersion:|kind:|Name:|---|\{)`)
+)
+
+// isPrompt reports whether the first line is a command. That of root is also a YAML comment, so an object must follow it.
+func isPrompt(lines []string) bool {
+	line := lines[0]
+	if isBlank(line) || indentOf(line) > 0 || dataKey().MatchString(line) {
+		return false
+	}
+	if line[0] == '#' {
+		return rootPrompt().MatchString(line) && len(lines) > 1 && beginsObject().MatchString(lines[1])
+	}
+	return prompt().MatchString(line)
+}

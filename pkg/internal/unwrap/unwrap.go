@@ -1,0 +1,94 @@
+// Package unwrap finds the data in a text that was copied from a terminal, an issue or a chat. It removes Markdown fences, HTML tags
+// such as <details>, shell prompts, quote marks, colors and no-break spaces, and separates prose from data.
+package unwrap
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+)
+
+// ErrUnrelated is what a parser wraps for a block that holds some other kind of data. [Parse] skips such a block.
+var ErrUnrelated = errors.New("unrelated text")
+
+// Parse returns the result for the whole text if that is valid as it is, and otherwise one result for each of its blocks. A block
+// that fails with anything but [ErrUnrelated] fails the text, so that a mistake is never skipped. Without an error there is a result.
+func Parse[T any](data []byte, parse func(text []byte) (T, error)) ([]T, error) {
+	text, err := Decode(data)
+	if err != nil {
+		return nil, err
+	}
+	whole, wholeErr := parse(text)
+	if wholeErr == nil && !Misleading(text) {
+		return []T{whole}, nil
+	}
+	blocks := Blocks(text)
+	var results []T
+	for _, b := range blocks {
+		if b.Prose {
+			continue
+		}
+		switch result, err := parse(b.Text); {
+		case err == nil:
+			results = append(results, result)
+		case errors.Is(err, ErrUnrelated):
+			wholeErr = err
+		case b.Line > 1:
+			return nil, fmt.Errorf("the block at line %d: %w", b.Line, err)
+		default:
+			return nil, err
+		}
+	}
+	if len(results) == 0 && wholeErr == nil {
+		return []T{whole}, nil
+	}
+	if len(results) == 0 {
+		return nil, wholeErr
+	}
+	return results, nil
+}
+
+// Unrelated marks an error as [ErrUnrelated] and keeps its message.
+func Unrelated(err error) error { return unrelated{err} }
+
+type unrelated struct{ error }
+
+func (u unrelated) Unwrap() []error { return []error{u.error, ErrUnrelated} }
+
+// Decode removes byte order marks, and converts UTF-16, which Windows shells write, to UTF-8.
+func Decode(data []byte) ([]byte, error) {
+	text, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), data)
+	text = bytes.ReplaceAll(text, []byte("\n\ufeff"), []byte("\n")) // of a file that was appended to another
+	if err == nil && bytes.IndexByte(text, 0) >= 0 {
+		err = errors.New("not text: it contains a NUL byte")
+	}
+	return text, err
+}
+
+// Misleading reports whether a parser may accept a text and still misread it: it begins with a fence of Jira, which is a YAML mapping,
+// its lines end in CR alone, or most of its indentation has no-break spaces, which YAML takes for a part of the key.
+func Misleading(text []byte) bool {
+	if bytes.HasPrefix(text, []byte("{code")) || bytes.HasPrefix(text, []byte("{noformat}")) {
+		return true
+	}
+	if bytes.Count(text, []byte("\r")) > 2*bytes.Count(text, []byte("\n"))+1 {
+		return true
+	}
+	if !bytes.Contains(text, []byte(noBreakSpace)) {
+		return false
+	}
+	indented, noBreak := 0, 0
+	for line := range bytes.Lines(text) {
+		indent := line[:len(line)-len(bytes.TrimLeft(line, " "+noBreakSpace))]
+		if len(indent) > 0 {
+			indented++
+		}
+		if bytes.Contains(indent, []byte(noBreakSpace)) {
+			noBreak++
+		}
+	}
+	return 2*noBreak > indented
+}

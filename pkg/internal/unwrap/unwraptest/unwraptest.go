@@ -1,0 +1,75 @@
+// Package unwraptest wraps texts as people paste them, for the tests of every reader of input.
+package unwraptest
+
+import (
+	"html"
+	"strings"
+)
+
+// Wrapper changes a text that ends in a newline.
+type Wrapper struct {
+	Name string
+	Wrap func(text string) string
+}
+
+func around(name, before, after string) Wrapper {
+	return Wrapper{name, func(text string) string { return before + text + after }}
+}
+
+func eachLine(name, prefix string) Wrapper {
+	return Wrapper{name, func(text string) string {
+		return prefix + strings.ReplaceAll(strings.TrimSuffix(text, "\n"), "\n", "\n"+prefix) + "\n"
+	}}
+}
+
+func replacing(name, old, replacement string) Wrapper {
+	return Wrapper{name, func(text string) string { return strings.ReplaceAll(text, old, replacement) }}
+}
+
+// Layers are the wrappers from the innermost to the outermost. A paste has at most one of each layer.
+var Layers = [][]Wrapper{
+	{
+		around("prompt", "$ kubectl get pod api -o yaml\n", ""),
+		around("prompt with a host", "dev@laptop:~/shop$ kubectl describe pod api\n", "dev@laptop:~/shop$\n"),
+		around("prompt of root", "[root@cp-1 ~]# cat input\n", "[root@cp-1 ~]# \n"),
+		around("PowerShell", `PS C:\Users\dev> kubectl get pod api`+"\n", ""),
+	},
+	{
+		around("fence", "```\n", "```\n"),
+		around("fence with a language", "```yaml\n", "```\n"),
+		around("tildes", "~~~\n", "~~~\n"),
+		around("fence with a blank line", "```console\n", "\n```\n"),
+		around("Jira", "{code:yaml}\n", "{code}\n"),
+		{"Slack", func(text string) string { return "```" + strings.TrimSuffix(text, "\n") + "```\n" }},
+		{"pre", func(text string) string { return "<pre><code>" + html.EscapeString(text) + "</code></pre>\n" }},
+	},
+	{around("details", "<details>\n<summary>Output</summary>\n\n", "\n</details>\n")},
+	{
+		around("prose", "Hi all, this keeps happening since the upgrade:\n\n", "\nAny idea what is wrong? Thanks!\n"),
+		around("issue form", "**What happened**:\nIt fails every night.\n\n", "\n**What you expected to happen**:\n\nNo failure.\n"),
+	},
+	{eachLine("quote", "> "), eachLine("nested quote", "> > ")},
+	{replacing("no-break spaces", " ", "\u00a0"), replacing("some no-break spaces", "  ", " \u00a0")},
+	{replacing("CRLF", "\n", "\r\n"), replacing("CR", "\n", "\r")},
+}
+
+// Each calls check with the text in each wrapper alone, and in n combinations that pick chooses. pick returns a number below its
+// argument, as rand.IntN does.
+func Each(text string, n int, pick func(int) int, check func(name, wrapped string)) {
+	for _, layer := range Layers {
+		for _, w := range layer {
+			check(w.Name, w.Wrap(text))
+		}
+	}
+	for range n {
+		var names []string
+		wrapped := text
+		for _, layer := range Layers {
+			if pick(2) == 0 {
+				w := layer[pick(len(layer))]
+				names, wrapped = append(names, w.Name), w.Wrap(wrapped)
+			}
+		}
+		check(strings.Join(names, ", "), wrapped)
+	}
+}
