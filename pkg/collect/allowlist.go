@@ -206,7 +206,8 @@ func redactAnnotations(value any) any {
 
 // stockMessage is a neighbour's message if Kubernetes wrote it from a fixed template, and otherwise "".
 func stockMessage(message, reason, conditionType string) string {
-	if message == "" || !allowed().stock.has(reason) && !allowed().stock.has(conditionType) {
+	fromTemplate := allowed().stock.has(reason) || allowed().stock.has(conditionType)
+	if message == "" || !fromTemplate {
 		return ""
 	}
 	return mask.Text(message)

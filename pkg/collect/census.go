@@ -22,42 +22,42 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// Census asks for what many pods and nodes have in common: of the pods a few of each look are kept, and the others counted.
+// Census requests a scan of many pods and nodes. A few pods with each set of symptoms are kept, and the others are counted.
 type Census struct {
 	// Pods are those of a selection, which names no workloads; nil for none.
 	Pods *workload.Selection
 	// Nodes asks for all nodes too.
 	Nodes bool
-	// NodePool keeps both to the nodes of one pool.
+	// NodePool restricts both to the nodes of one pool.
 	NodePool string
-	// MostNodes bounds the nodes whose kubelets or files are read: those with the pods that look worst, and then a sample.
+	// MostNodes bounds the nodes whose kubelets or files are read: first those with the least healthy pods, then a sample.
 	MostNodes int
-	// Earlier is what a scan before this one has read: its nodes are kept, and others read.
+	// Earlier is the snapshot of a previous scan. Its nodes are copied, and other nodes are read.
 	Earlier *snapshot.Snapshot
 }
 
-// counting is a census under way.
+// counting is the state of a running census.
 type counting struct {
 	want   Census
 	census workload.Census
-	// on are the nodes that have pods.
+	// on has the nodes that run selected pods.
 	on map[string]bool
-	// sample are some of them, with their pods.
+	// sample has some of those nodes, with their pods.
 	sample sample
-	// known are the nodes that were read before.
+	// known has the nodes that a previous scan read.
 	known map[string]bool
-	// only are the nodes to which pods are kept; nil is all.
+	// only has the nodes of the selected NodePool; nil means all nodes.
 	only map[string]bool
 	err  error
-	// chosen are the nodes that are read, of which the first ofIll have pods that look ill.
-	chosen []string
-	ofIll  int
+	// chosen are the nodes to read. The first unhealthyNodes of them have unhealthy pods.
+	chosen         []string
+	unhealthyNodes int
 }
 
-// mostOwners is how many workloads have their owner chain read.
-const mostOwners = 50
+// maxOwnerChains is how many workloads have their owner chain read.
+const maxOwnerChains = 50
 
-// count reads all pods that are wanted, once. With all they stay, each trimmed, for what decides whether nodes go.
+// count lists the selected pods once. With all, it keeps every pod of the cluster, trimmed, for the scale-down rules.
 func (c *collector) count(ctx context.Context, all bool) {
 	n := c.counting
 	if n.want.Pods == nil && !all {
@@ -84,7 +84,7 @@ func (c *collector) count(ctx context.Context, all bool) {
 		}
 	}
 	items := map[string]item{}
-	// What is kept of the pods has to be read in the time that is left.
+	// Leave a quarter of the time to read the kept pods' owners and nodes.
 	if deadline, ok := ctx.Deadline(); ok {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)*3/4)
@@ -107,7 +107,7 @@ func (c *collector) count(ctx context.Context, all bool) {
 			n.on[node] = true
 			sampled = n.samples(pod)
 			if n.census.Count(pod) {
-				pod = pod.DeepCopy() // what stays of the others is trimmed
+				pod = pod.DeepCopy() // the census keeps the original, and podBeside trims its argument
 			}
 		}
 		if !all && !sampled && !n.known[node] {
@@ -148,7 +148,7 @@ func (n *counting) decode(l listed, all bool) (*corev1.Pod, error) {
 		if err != nil || whole {
 			return pod, err
 		}
-		if pod.DeletionTimestamp == nil && workload.HealthOf(pod).Well() && !n.known[pod.Spec.NodeName] && !(n.wants(pod) && n.samples(pod)) {
+		if !n.needsSpec(pod) {
 			return pod, nil
 		}
 	}
@@ -156,19 +156,27 @@ func (n *counting) decode(l listed, all bool) (*corev1.Pod, error) {
 	return &pod, l.decode(&pod)
 }
 
-// samples reports whether a wanted pod is kept because its node is in the sample.
-func (n *counting) samples(pod *corev1.Pod) bool {
-	return !n.known[pod.Spec.NodeName] && !hasEnded(pod.Status.Phase) && n.sample.takes(pod.Spec.NodeName, n.want.MostNodes)
+// needsSpec reports whether a pod may be kept: it is unhealthy, or its node was or will be read.
+func (n *counting) needsSpec(pod *corev1.Pod) bool {
+	if pod.DeletionTimestamp != nil || !workload.HealthOf(pod).Well() {
+		return true
+	}
+	return n.known[pod.Spec.NodeName] || (n.wants(pod) && n.samples(pod))
 }
 
-// podsIn reads the pods of a namespace, or for "" of all: where these may not be listed at once, of each that may be.
+// samples reports whether a wanted pod is kept because its node is in the sample.
+func (n *counting) samples(pod *corev1.Pod) bool {
+	return !n.known[pod.Spec.NodeName] && !hasEnded(pod.Status.Phase) && n.sample.admits(pod.Spec.NodeName, n.want.MostNodes)
+}
+
+// podsIn lists the pods of a namespace, or of all if it is "". If RBAC denies the cluster-wide list, it tries each namespace.
 func (c *collector) podsIn(ctx context.Context, namespace string, query url.Values, take func(listed) error) error {
 	if namespace == "" {
 		err := c.client.each(ctx, "/api/v1/pods", query, protobuf, take)
 		if !hasStatus(err, http.StatusForbidden) {
 			return subjectError(err, "", "list pods of all namespaces")
 		}
-		refused := subjectError(err, "", "list pods of all namespaces")
+		forbidden := subjectError(err, "", "list pods of all namespaces")
 		names := c.client.names(ctx, "/api/v1/namespaces")
 		read := 0
 		for _, name := range names {
@@ -177,7 +185,7 @@ func (c *collector) podsIn(ctx context.Context, namespace string, query url.Valu
 			}
 		}
 		if read == 0 || read < len(names) {
-			return refused // what was taken counts
+			return forbidden // the pods that were listed still count
 		}
 		return nil
 	}
@@ -197,11 +205,18 @@ func (c *collector) earlierNodes() []string {
 
 func (n *counting) wants(pod *corev1.Pod) bool {
 	sel := n.want.Pods
-	return sel != nil && (n.only == nil || n.only[pod.Spec.NodeName]) && (sel.Namespace == "" || sel.Namespace == pod.Namespace) &&
-		(sel.Labels == nil || sel.Labels.Matches(labels.Set(pod.Labels)))
+	if sel == nil {
+		return false
+	}
+	inPool := n.only == nil || n.only[pod.Spec.NodeName]
+	inNamespace := sel.Namespace == "" || sel.Namespace == pod.Namespace
+	if !inPool || !inNamespace {
+		return false
+	}
+	return sel.Labels == nil || sel.Labels.Matches(labels.Set(pod.Labels))
 }
 
-// takeCensus keeps what the census needs to be judged by, and adds the nodes that matter most to those that are read.
+// takeCensus stores the census with its example pods, and adds the most relevant nodes to those that are read.
 func (c *collector) takeCensus(ctx context.Context, nodes map[string]bool) error {
 	<-c.removed
 	n := c.counting
@@ -223,10 +238,10 @@ func (c *collector) takeCensus(ctx context.Context, nodes map[string]bool) error
 	} else {
 		c.allPolicies(ctx)
 	}
-	told := map[string]bool{}
+	keptPods := map[string]bool{}
 	owners := map[workload.Subject]bool{}
 	for _, pod := range n.census.Kept() {
-		told[pod.Namespace+"/"+pod.Name] = true
+		keptPods[pod.Namespace+"/"+pod.Name] = true
 		pod.TypeMeta = kinds["pods"]
 		raw, err := json.Marshal(pod)
 		if err == nil {
@@ -235,7 +250,7 @@ func (c *collector) takeCensus(ctx context.Context, nodes map[string]bool) error
 		if err != nil {
 			return err
 		}
-		if of := workload.SubjectOf(&pod.ObjectMeta); !owners[of] && len(owners) < mostOwners {
+		if of := workload.SubjectOf(&pod.ObjectMeta); !owners[of] && len(owners) < maxOwnerChains {
 			owners[of] = true
 			c.owners(ctx, &pod.ObjectMeta)
 			c.namespace(ctx, pod.Namespace)
@@ -251,8 +266,8 @@ func (c *collector) takeCensus(ctx context.Context, nodes map[string]bool) error
 	if err != nil {
 		return err
 	}
-	if len(told) > 0 {
-		c.work.Go(func() { c.eventsAmong(ctx, n.want.Pods.Namespace, told) })
+	if len(keptPods) > 0 {
+		c.work.Go(func() { c.eventsAmong(ctx, n.want.Pods.Namespace, keptPods) })
 	}
 	n.chosen = n.worst()
 	for _, name := range n.chosen {
@@ -287,11 +302,12 @@ func (c *collector) wasListed(resource string) bool {
 	return known
 }
 
-// worst are the nodes of the pods that look worst, a look at a time so that each has its turn, and then those of the sample.
+// worst returns the nodes of the least healthy pods, taking each set of symptoms in turn, and then those of the sample.
 func (n *counting) worst() []string {
 	var names []string
 	add := func(name string) {
-		if name != "" && !n.known[name] && len(names) < n.want.MostNodes && !slices.Contains(names, name) && segments(name) == nil {
+		isNew := !n.known[name] && !slices.Contains(names, name)
+		if isNew && len(names) < n.want.MostNodes && segments(name) == nil {
 			names = append(names, name)
 		}
 	}
@@ -300,36 +316,36 @@ func (n *counting) worst() []string {
 			add(pod.Spec.NodeName)
 		}
 	}
-	n.ofIll = len(names)
+	n.unhealthyNodes = len(names)
 	for _, name := range slices.SortedFunc(maps.Keys(n.sample.pods), compareHashes) {
 		add(name)
 	}
 	return names
 }
 
-// sample are the pods of some nodes.
+// sample holds the pods of a stable subset of the nodes.
 type sample struct {
 	pods map[string]map[string]item // by node and name
-	last string                     // of the nodes, once there are as many as are wanted
+	last string                     // the node with the largest hash, once the sample is full
 }
 
-// takes says whether a node is one of the sample: those whose names have the smallest hashes. As pods come, the last of them only moves
-// to the front, so that of a node that stays all pods were taken.
-func (s *sample) takes(node string, most int) bool {
+// admits reports whether a node is in the sample: the limit nodes whose names have the smallest hashes. A dropped node never returns, so the
+// sample has every pod of its nodes.
+func (s *sample) admits(node string, limit int) bool {
 	switch {
-	case node == "" || most <= 0:
+	case node == "" || limit <= 0:
 		return false
 	case s.pods[node] != nil:
 		return true
-	case len(s.pods) >= most && compareHashes(node, s.last) > 0:
+	case len(s.pods) >= limit && compareHashes(node, s.last) > 0:
 		return false
-	case len(s.pods) >= most:
+	case len(s.pods) >= limit:
 		delete(s.pods, s.last)
 	case s.pods == nil:
 		s.pods = map[string]map[string]item{}
 	}
 	s.pods[node] = map[string]item{}
-	if len(s.pods) == most {
+	if len(s.pods) == limit {
 		s.last = slices.MaxFunc(slices.Collect(maps.Keys(s.pods)), compareHashes)
 	}
 	return true
@@ -343,13 +359,13 @@ func hash(text string) uint64 {
 	return h.Sum64()
 }
 
-// onlyUse says that of a node no more is wanted than how much CPU time and memory its pods use: none of them looks ill.
-func (n *counting) onlyUse(node string) bool {
-	return n != nil && !slices.Contains(n.chosen[:min(n.ofIll, len(n.chosen))], node)
+// needsOnlyUsage reports whether a node has no unhealthy pod, so that only its CPU and memory usage is needed.
+func (n *counting) needsOnlyUsage(node string) bool {
+	return n != nil && !slices.Contains(n.chosen[:min(n.unhealthyNodes, len(n.chosen))], node)
 }
 
-// eventsAmong reads all events of a namespace, or of all, and keeps those of some pods and of nodes: one request for each pod would
-// have the server read all of them each time.
+// eventsAmong lists the events of a namespace, or of all, and keeps those of nodes and of the given pods. With a request for each pod, the
+// API server would read all events each time.
 func (c *collector) eventsAmong(ctx context.Context, namespace string, pods map[string]bool) {
 	path, right := "/api/v1/events", "list events of all namespaces"
 	if namespace != "" {
@@ -361,7 +377,8 @@ func (c *collector) eventsAmong(ctx context.Context, namespace string, pods map[
 			return fmt.Errorf("a list item is not an event: %w", err)
 		}
 		of := event.InvolvedObject
-		if of.Kind != "Node" && !(of.Kind == "Pod" && pods[of.Namespace+"/"+of.Name]) {
+		aboutKeptPod := of.Kind == "Pod" && pods[of.Namespace+"/"+of.Name]
+		if of.Kind != "Node" && !aboutKeptPod {
 			return nil
 		}
 		event.TypeMeta = metav1.TypeMeta{APIVersion: "v1", Kind: "Event"}

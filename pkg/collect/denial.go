@@ -21,11 +21,11 @@ func denial(message, right string) (reason, detail string) {
 	if m == nil {
 		return snapshot.ReasonForbidden, "needs " + right
 	}
-	said := strings.TrimSpace(m[2])
+	explanation := strings.TrimSpace(m[2])
 	if m[1] != "" {
-		said = strings.ReplaceAll(said, m[1], "USER") // bundles keep the gap
+		explanation = strings.ReplaceAll(explanation, m[1], "USER") // bundles keep the gap
 	}
-	lower := strings.ToLower(said)
+	lower := strings.ToLower(explanation)
 	if !strings.Contains(lower, "[denied by") && slices.ContainsFunc(grantable, func(word string) bool { return strings.Contains(lower, word) }) {
 		return snapshot.ReasonForbidden, "needs " + right
 	}
@@ -34,5 +34,5 @@ func denial(message, right string) (reason, detail string) {
 	if right == proxyRight {
 		reason = snapshot.ReasonRefused
 	}
-	return reason, "the cluster's policy denies " + right + ", whatever the role (" + said + ")"
+	return reason, "the cluster's policy denies " + right + ", whatever the role (" + explanation + ")"
 }

@@ -77,7 +77,7 @@ func (c *collector) dra(ctx context.Context, nodes map[string]nodeObject) {
 	c.mu.Lock()
 	for _, it := range c.lists["pods"] {
 		var pod draPod
-		if !mentionsDRA(it.object) || json.Unmarshal(it.object, &pod) != nil || pod.Status.Phase == corev1.PodFailed || pod.Status.Phase == corev1.PodSucceeded {
+		if !mentionsDRA(it.object) || json.Unmarshal(it.object, &pod) != nil || hasEnded(pod.Status.Phase) {
 			continue
 		}
 		if _, read := nodes[pod.Spec.NodeName]; !read {
@@ -149,7 +149,7 @@ func redactAttributes(value any) any {
 	attributes, _ := value.(map[string]any)
 	maps.DeleteFunc(attributes, func(key string, value any) bool {
 		typed, _ := value.(map[string]any)
-		maps.DeleteFunc(typed, func(kind string, value any) bool { return kind != "int" && kind != "ints" || !isNumeric(value) })
+		maps.DeleteFunc(typed, func(kind string, value any) bool { return (kind != "int" && kind != "ints") || !isNumeric(value) })
 		return len(typed) == 0 || !slices.Contains(topologyAttributes, path.Base(key))
 	})
 	if len(attributes) == 0 {

@@ -102,7 +102,7 @@ func DryRun(ctx context.Context, client *Client, want Request, server bool) (Pla
 
 // roomNote tells what a node without room does to its node pod; none says that it has
 // none. Err is why that is not known.
-func roomNote(node string, found roomy, err error) (note string, none bool) {
+func roomNote(node string, found nodeCapacity, err error) (note string, none bool) {
 	switch {
 	case found.platform.NoDebugPod:
 		return fmt.Sprintf("On node %s no pod would be created: %s.", node, noDebugPod(found.platform)), true

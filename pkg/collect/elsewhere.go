@@ -55,7 +55,7 @@ func (c *Client) has(ctx context.Context, list, name string) bool {
 
 // namespacesWith are those that have an object of this name, as far as the user may read the list of all namespaces.
 func (c *Client) namespacesWith(ctx context.Context, list, name string) (namespaces []string) {
-	const most = 3
+	const maxNamespaces = 3
 	query := url.Values{"fieldSelector": {fields.OneTermEqualSelector("metadata.name", name).String()}, "resourceVersion": {"0"}}
 	_ = c.each(ctx, list, query, metadataOnly, func(l listed) error { // it only adds a hint
 		var object metav1.PartialObjectMetadata
@@ -65,5 +65,5 @@ func (c *Client) namespacesWith(ctx context.Context, list, name string) (namespa
 		return nil
 	})
 	slices.Sort(namespaces)
-	return namespaces[:min(len(namespaces), most)]
+	return namespaces[:min(len(namespaces), maxNamespaces)]
 }

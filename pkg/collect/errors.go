@@ -23,8 +23,7 @@ func (c *collector) fail(subject string, err error) {
 	c.failed[subject] = err
 }
 
-// subjectError is that of an object that was asked for, by a name that the text
-// notFound tells, or of a list of them.
+// subjectError explains a failed request for an object that the user named, or for a list. notFound is the message for a 404.
 func subjectError(err error, notFound, right string) error {
 	switch {
 	case notFound != "" && hasStatus(err, http.StatusNotFound):
@@ -44,7 +43,7 @@ func hasAnyStatus(err error) bool {
 	return errors.As(err, &status)
 }
 
-// segments refuses names that would make another path of a request.
+// segments rejects names that would change the path of a request.
 func segments(names ...string) error {
 	for _, name := range names {
 		if wrong := content.IsPathSegmentName(name); name == "" || len(wrong) > 0 {

@@ -17,10 +17,10 @@ func (c *collector) events(ctx context.Context, namespace, kind, name string) {
 	}
 }
 
-// podEvents reads the events about a pod, and what they make worth knowing.
+// podEvents reads a pod's events, and after FailedAttachVolume the other users of its volumes.
 func (c *collector) podEvents(ctx context.Context, name types.NamespacedName) {
 	c.events(ctx, name.Namespace, "Pod", name.Name)
-	if c.said(name, "FailedAttachVolume") {
+	if c.hasEvent(name, "FailedAttachVolume") {
 		c.volumeHolders(ctx, name)
 	}
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// mostExecPods bounds the pods in whose containers a table or a scan runs a command.
-const mostExecPods = 100
+// maxExecPods bounds the pods in whose containers a table or a scan runs a command.
+const maxExecPods = 100
 
 // execInAll makes the wanted running pods on some nodes the subjects of --access=exec, in the order of the nodes. A node is read whole or
 // not at all, unless it is the first.
@@ -29,11 +29,11 @@ func (c *collector) execInAll(nodes []string, wanted func(*corev1.Pod) bool) {
 			on[pod.Spec.NodeName] = append(on[pod.Spec.NodeName], types.NamespacedName{Namespace: pod.Namespace, Name: pod.Name})
 		}
 	}
-	left := mostExecPods
+	left := maxExecPods
 	for i, node := range nodes {
 		if len(on[node]) > left && i > 0 {
 			c.builder.Gap(snapshot.Gap{Path: "nodes/" + node + "/root", Reason: snapshot.ReasonRefused,
-				Detail: fmt.Sprintf("--access=exec reads at most %d pods: narrow the selection with -n or -l", mostExecPods)})
+				Detail: fmt.Sprintf("--access=exec reads at most %d pods: narrow the selection with -n or -l", maxExecPods)})
 			continue
 		}
 		for _, pod := range on[node][:min(len(on[node]), left)] {
@@ -43,12 +43,14 @@ func (c *collector) execInAll(nodes []string, wanted func(*corev1.Pod) bool) {
 	}
 }
 
-// ExecGaps tells in one line why containers were not read with --access=exec; "" if all were.
+// ExecGaps returns one line on why --access=exec could not read some containers, or "".
 func (r TopReading) ExecGaps() string {
 	gaps, _ := r.Snapshot.Gaps()
 	first, n := "", 0
 	for _, g := range gaps {
-		if parts := strings.SplitN(g.Path, "/", 4); len(parts) >= 3 && parts[0] == "nodes" && parts[2] == "root" && g.Reason != snapshot.ReasonNotFound {
+		parts := strings.SplitN(g.Path, "/", 4)
+		isNodeFile := len(parts) >= 3 && parts[0] == "nodes" && parts[2] == "root"
+		if isNodeFile && g.Reason != snapshot.ReasonNotFound {
 			if n++; first == "" {
 				first = g.Detail
 			}

@@ -7,8 +7,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// finish writes the lists, and what the snapshot does not hold because nobody
-// asked for it.
+// finish writes the lists, and gaps for the data that was not requested.
 func (c *collector) finish() error {
 	for resource, items := range c.lists {
 		if resource == "pods" {

@@ -19,7 +19,7 @@ import (
 	"k8s.io/streaming/pkg/httpstream"
 )
 
-// forwardFunc opens the stream that the ports of a pod are reached by.
+// forwardFunc opens a port-forward connection to a pod.
 type forwardFunc func(pod types.NamespacedName) (httpstream.Connection, error)
 
 // AllowForward lets the client reach ports of pods as kubectl port-forward does, over WebSockets or else SPDY, without a port of this machine.
@@ -43,7 +43,7 @@ func (c *Client) AllowForward(config *rest.Config) {
 	}
 }
 
-// forwarded are connections to one port of a pod.
+// forwarded makes connections to one port of a pod, over a shared port-forward.
 type forwarded struct {
 	open func() (httpstream.Connection, error)
 	port int
@@ -53,7 +53,7 @@ type forwarded struct {
 	last int
 }
 
-// dial opens another connection. It ends with ctx, for which the library does not care.
+// dial opens another connection. It honors ctx, which the port-forward library ignores.
 func (f *forwarded) dial(ctx context.Context, _, _ string) (net.Conn, error) {
 	type result struct {
 		conn net.Conn
@@ -99,8 +99,8 @@ func (f *forwarded) connect() (net.Conn, error) {
 	}
 	conn := &forwardedConn{Stream: data, remove: func() { f.conn.RemoveStreams(failed, data) }}
 	go func() {
-		if said, _ := io.ReadAll(io.LimitReader(failed, 1<<10)); len(said) > 0 {
-			conn.fail(errors.New(strings.TrimSpace(string(said))))
+		if message, _ := io.ReadAll(io.LimitReader(failed, 1<<10)); len(message) > 0 {
+			conn.fail(errors.New(strings.TrimSpace(string(message))))
 		}
 	}()
 	return conn, nil
@@ -124,7 +124,7 @@ type forwardedConn struct {
 	failed error
 }
 
-// fail keeps why the kubelet could not reach the port, which ends the stream.
+// fail records why the kubelet could not reach the port, and resets the stream.
 func (c *forwardedConn) fail(err error) {
 	c.mu.Lock()
 	c.failed = err

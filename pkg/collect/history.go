@@ -24,36 +24,36 @@ import (
 )
 
 const (
-	// mostServers bounds those of a cluster that are asked until one knows the pods.
-	mostServers = 4
-	// historyShare is the part of the time that is left which the past may take: a slow server costs the past, never the report.
+	// maxServers bounds the discovered servers that are tried.
+	maxServers = 4
+	// historyShare is the fraction of the remaining time for history, so that a slow server cannot time out the report.
 	historyShare = 0.5
-	// unasked is how long a server has that nobody asked for.
-	unasked = 5 * time.Second
-	// eventsLast is how long the API server keeps what a kubelet said of a kill.
-	eventsLast = time.Hour
+	// implicitHistoryTimeout is the time limit for history without --since.
+	implicitHistoryTimeout = 5 * time.Second
+	// eventTTL is how long the API server keeps events by default.
+	eventTTL = time.Hour
 )
 
-// History asks for what a Prometheus stored of the pods asked for.
+// History requests the Prometheus history of the selected pods.
 type History struct {
-	// Since is how long it goes back, from Until or, where that is zero, from now. 0 asks only where a pod was killed and the traces of
-	// that can be gone, and says nothing where nobody can be asked.
+	// Since is the length of the time range, which ends at Until or, if that is zero, now. With 0, history is read only for a kill whose
+	// evidence may have expired, and a missing server is not reported.
 	Since time.Duration
 	Until time.Time
-	// Server is the one to ask; nil looks for one in the cluster.
+	// Server is the one to query; nil discovers one in the cluster.
 	Server *history.Server
 	// Match are further matchers of series, such as cluster="prod".
 	Match []string
-	// NodePools says that Karpenter's metrics are what is asked for, so that Used and Lost are told about them.
+	// NodePools is true if the question is about Karpenter's metrics, so that Used and Lost are called for them.
 	NodePools bool
 	// Peaks asks for the peak usage of all Deployments and StatefulSets too, by which a plan lowers requests.
 	Peaks bool
-	// Used is told who answered, and Lost what of the past could not be had though it was asked for; nil if nobody asks.
+	// Used is called with the server that answered, and Lost with the reason for missing history. Both may be nil.
 	Used func(server string)
 	Lost func(why string)
 }
 
-// history reads the past of the pods asked for, or the peaks of all workloads, and says in a gap why there is none.
+// history reads the history of the selected pods, or the peaks of all workloads. A failure is a gap.
 func (c *collector) history(ctx context.Context, want Request, chosen []selectedPod, peaks bool) {
 	h := want.History
 	if peaks {
@@ -63,15 +63,15 @@ func (c *collector) history(ctx context.Context, want Request, chosen []selected
 	if until.IsZero() {
 		until = cmp.Or(c.client.serverTime(), want.Now)
 	}
-	since, most := h.Since, unasked
+	since, timeout := h.Since, implicitHistoryTimeout
 	if since == 0 {
 		if since = c.sinceKilled(want, chosen, until); since == 0 {
 			return
 		}
 	} else if end, ok := ctx.Deadline(); ok {
-		most = time.Duration(float64(time.Until(end)) * historyShare)
+		timeout = time.Duration(float64(time.Until(end)) * historyShare)
 	}
-	ctx, cancel := context.WithTimeout(ctx, most)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	ask := history.Ask{Window: prometheus.NewWindow(until, since), Metrics: prometheus.Metrics(), UIDs: map[types.UID]bool{}, Unasked: h.Since == 0}
 	folder := prometheus.Folder
@@ -79,14 +79,14 @@ func (c *collector) history(ctx context.Context, want Request, chosen []selected
 		folder, ask.Window, ask.Metrics = prometheus.PeaksFolder, prometheus.NewPeakWindow(until, since), prometheus.PeakMetrics()
 		ask.Subjects = c.peakSubjects(h.Match, ask.UIDs)
 	} else {
-		ask.Subjects = c.pastSubjects(want, chosen, ask.UIDs)
+		ask.Subjects = c.historySubjects(want, chosen, ask.UIDs)
 	}
 	if len(ask.Subjects) == 0 {
 		return
 	}
 	answers, server, err := c.readHistory(ctx, h.Server, ask)
 	if err != nil && h.Since == 0 && h.Server == nil {
-		return // the report tells what it lacks, and there may be no Prometheus
+		return // the cluster may have no Prometheus, and the report lists what is missing
 	}
 	if err != nil {
 		reason, detail := reasonOf(err, "")
@@ -117,9 +117,9 @@ func (h *History) lost(why string) {
 	}
 }
 
-// sinceKilled is how far back the past has to go to show the last kill of a container whose traces can be gone; 0 where there is none.
+// sinceKilled returns the time range that covers the last kill of each container whose events have expired, or 0 if there is none.
 func (c *collector) sinceKilled(want Request, chosen []selectedPod, now time.Time) time.Duration {
-	const least, most = 12 * time.Hour, 7 * 24 * time.Hour
+	const minRange, maxRange = 12 * time.Hour, 7 * 24 * time.Hour
 	pods := make([]corev1.Pod, 0, len(want.Pods)+len(chosen))
 	for _, p := range chosen {
 		pods = append(pods, *p.pod)
@@ -136,19 +136,24 @@ func (c *collector) sinceKilled(want Request, chosen []selectedPod, now time.Tim
 	for i := range pods {
 		for _, status := range pods[i].Status.ContainerStatuses {
 			end := status.LastTerminationState.Terminated
-			if end == nil || end.Reason != "OOMKilled" && end.ExitCode != 137 {
+			if end == nil || !wasKilled(end) {
 				continue
 			}
-			if ago := now.Sub(end.FinishedAt.Time); ago > eventsLast && ago < most*3/4 {
-				since = max(since, least, ago*5/4)
+			if ago := now.Sub(end.FinishedAt.Time); ago > eventTTL && ago < maxRange*3/4 {
+				since = max(since, minRange, ago*5/4)
 			}
 		}
 	}
 	return since
 }
 
-// pastSubjects are the pods that were read, and those that their workloads had before.
-func (c *collector) pastSubjects(want Request, chosen []selectedPod, uids map[types.UID]bool) []prometheus.Subject {
+// wasKilled reports whether a container was OOM-killed or got a SIGKILL.
+func wasKilled(end *corev1.ContainerStateTerminated) bool {
+	return end.Reason == "OOMKilled" || end.ExitCode == 137
+}
+
+// historySubjects select the pods that were read, and earlier pods of their workloads.
+func (c *collector) historySubjects(want Request, chosen []selectedPod, uids map[types.UID]bool) []prometheus.Subject {
 	names := map[string][]string{} // by namespace
 	for _, pod := range want.Pods {
 		names[pod.Namespace] = append(names[pod.Namespace], prometheus.Named(pod.Name))
@@ -196,7 +201,7 @@ func (c *collector) pastSubjects(want Request, chosen []selectedPod, uids map[ty
 		out = append(out, prometheus.Subject{Namespace: namespace, Pods: strings.Join(slices.Compact(pods), "|"), Match: want.History.Match})
 	}
 	slices.SortFunc(out, func(a, b prometheus.Subject) int { return strings.Compare(a.Namespace, b.Namespace) })
-	if want.History.Since == 0 { // then there is little time
+	if want.History.Since == 0 { // an implicit query has no time for peers
 		return out
 	}
 	for _, namespace := range slices.Sorted(maps.Keys(peers)) {
@@ -205,13 +210,13 @@ func (c *collector) pastSubjects(want Request, chosen []selectedPod, uids map[ty
 	return out
 }
 
-// readHistory asks the server that is named, else those of the cluster until one knows the pods.
+// readHistory queries the named server, or else the discovered ones until one has data for the pods.
 func (c *collector) readHistory(ctx context.Context, named *history.Server, ask history.Ask) (history.Answers, string, error) {
 	return askServers(ctx, c.client, named, c.nodes.access != AccessAPI, func(server history.Server) (history.Answers, error) { return history.Read(ctx, server, ask) })
 }
 
-// askServers asks the server that is named, else those of the cluster until one has an answer, and says who that was. With forward a pod of
-// a service is reached by a port-forward where the API server does not let requests through: it passes no credentials on.
+// askServers queries the named server, or else the discovered ones until one answers, and returns its name. With forward, it falls back to a
+// port-forward if the API server's proxy is denied. That sends no credentials.
 func askServers[T any](ctx context.Context, client *Client, named *history.Server, forward bool, read func(history.Server) (T, error)) (T, string, error) {
 	var none T
 	if named != nil {
@@ -223,10 +228,10 @@ func askServers[T any](ctx context.Context, client *Client, named *history.Serve
 		return none, "", err
 	}
 	var first error
-	for _, service := range services[:min(len(services), mostServers)] {
+	for _, service := range services[:min(len(services), maxServers)] {
 		server := client.proxied(service)
 		answer, err := read(server)
-		if err != nil && forward && !service.TLS() && isRefused(err) {
+		if forward && !service.TLS() && isProxyDenied(err) {
 			err = client.forwardTo(ctx, service, func(pod history.Server) error {
 				server = pod
 				answer, err = read(pod)
@@ -236,8 +241,10 @@ func askServers[T any](ctx context.Context, client *Client, named *history.Serve
 		if err == nil {
 			return answer, server.Name, nil
 		}
-		// Who refuses may well know what another does not.
-		if err = at(service.String(), err); first == nil || errors.Is(first, history.ErrNothing) && !errors.Is(err, history.ErrNothing) {
+		// A server that failed may have the data, so its error matters more than another's empty result.
+		err = at(service.String(), err)
+		moreRelevant := errors.Is(first, history.ErrNothing) && !errors.Is(err, history.ErrNothing)
+		if first == nil || moreRelevant {
 			first = err
 		}
 	}
@@ -252,15 +259,18 @@ func askServers[T any](ctx context.Context, client *Client, named *history.Serve
 	return none, "", first
 }
 
-// noProxyError names the right that is missing.
+// noProxyError names the missing RBAC permission.
 type noProxyError struct{ namespace string }
 
 func (e *noProxyError) Error() string { return "needs get services/proxy in namespace " + e.namespace }
 
-// isRefused says whether a server may answer to who asks it directly.
-func isRefused(err error) bool {
+// isProxyDenied reports whether a request through the API server's proxy was denied, so that a port-forward may still work.
+func isProxyDenied(err error) bool {
+	if errors.As(err, new(*noProxyError)) {
+		return true
+	}
 	var status *history.StatusError
-	return errors.As(err, new(*noProxyError)) || errors.As(err, &status) && (status.Code == http.StatusUnauthorized || status.Code == http.StatusForbidden)
+	return errors.As(err, &status) && (status.Code == http.StatusUnauthorized || status.Code == http.StatusForbidden)
 }
 
 func at(server string, err error) error {
@@ -295,7 +305,7 @@ func (c *Client) historyServices(ctx context.Context) ([]history.Service, error)
 	return history.Find(services), nil
 }
 
-// proxied reaches a service with the kubeconfig's own rights, through the API server.
+// proxied reaches a Service through the API server's proxy, with the kubeconfig's credentials.
 func (c *Client) proxied(service history.Service) history.Server {
 	return history.Server{
 		Name: service.String() + ", through the API server",

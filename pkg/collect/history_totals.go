@@ -14,7 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/prometheus"
 )
 
-// HistoryTotals sums up the past of all pods of a namespace, or of all namespaces where that is "", one after the other.
+// HistoryTotals sums the history of all pods of a namespace. If namespace is "", it queries each namespace in turn.
 func HistoryTotals(ctx context.Context, client *Client, want History, namespace string, now time.Time) (prometheus.Totals, prometheus.Window, error) {
 	var window prometheus.Window
 	namespaces := []string{namespace}
@@ -42,7 +42,7 @@ func HistoryTotals(ctx context.Context, client *Client, want History, namespace 
 	totals, server, err := askServers(ctx, client, want.Server, false, func(server history.Server) (prometheus.Totals, error) {
 		partial = nil
 		all := prometheus.Totals{}
-		told := false
+		hasData := false
 		for _, name := range namespaces {
 			ask := history.Ask{Window: window, Subjects: []prometheus.Subject{{Namespace: name, Pods: ".+", Match: want.Match}}}
 			err := history.Sum(ctx, server, ask, all)
@@ -52,9 +52,9 @@ func HistoryTotals(ctx context.Context, client *Client, want History, namespace 
 			if err != nil && err != history.ErrNothing {
 				return nil, err
 			}
-			told = told || err == nil
+			hasData = hasData || err == nil
 		}
-		if !told {
+		if !hasData {
 			return nil, history.ErrNothing
 		}
 		return all, nil

@@ -26,10 +26,10 @@ var logTails = []int{1000, 100, 10}
 
 var errLogGone = errors.New("the kubelet no longer has this log")
 
-// readLogs reads, in the background, the end of the logs of the containers asked about on a node. Silent is the error of a kubelet
-// that does not answer.
-func (c *collector) readLogs(ctx context.Context, node string, silent error) {
-	if !c.nodes.programs.inspect || silent != nil {
+// readLogs reads, in the background, the log tails of the selected containers on a node. It reads nothing if the kubelet failed with
+// kubeletErr.
+func (c *collector) readLogs(ctx context.Context, node string, kubeletErr error) {
+	if !c.nodes.programs.inspect || kubeletErr != nil {
 		return
 	}
 	for _, pod := range c.askedPods(node) {
@@ -37,7 +37,8 @@ func (c *collector) readLogs(ctx context.Context, node string, silent error) {
 			if segments(pod.Namespace, pod.Name, s.Name) != nil {
 				continue
 			}
-			if s.State.Running != nil || s.State.Terminated != nil && crashed(s) {
+			justCrashed := s.State.Terminated != nil && crashed(s)
+			if s.State.Running != nil || justCrashed {
 				c.work.Go(func() { c.readLog(ctx, pod, s.Name, false) })
 			}
 			if s.State.Terminated == nil && s.LastTerminationState.Terminated != nil {

@@ -66,12 +66,12 @@ func (c *collector) node(ctx context.Context, name string, object nodeObject) {
 	var configz []byte
 	var silent error
 	var part sync.WaitGroup
-	onlyUse := c.counting.onlyUse(name)
-	if !onlyUse {
+	needsOnlyUsage := c.counting.needsOnlyUsage(name)
+	if !needsOnlyUsage {
 		part.Go(func() { c.events(ctx, "default", "Node", name) })
 	}
 	part.Go(func() {
-		if onlyUse { // its pods are there
+		if needsOnlyUsage { // its pods are there
 			return
 		}
 		query := url.Values{"fieldSelector": {fields.OneTermEqualSelector("spec.nodeName", name).String()}, "resourceVersion": {"0"}}
@@ -85,7 +85,7 @@ func (c *collector) node(ctx context.Context, name string, object nodeObject) {
 		}
 	})
 	asked := map[string]string{"configz.json": "configz", "stats-summary.json": "stats/summary"}
-	if onlyUse && c.nodes.access == AccessAPI {
+	if needsOnlyUsage && c.nodes.access == AccessAPI {
 		delete(asked, "configz.json")
 	}
 	var metrics []byte
@@ -122,7 +122,7 @@ func (c *collector) node(ctx context.Context, name string, object nodeObject) {
 	}
 	c.readLogs(ctx, name, silent)
 	if len(metrics) > 0 {
-		c.decide(name, configz, metrics, received)
+		c.skipSecondSample(name, configz, metrics, received)
 	}
 	all := c.nodeFiles(ctx, name, object.data, configz, silent)
 	if !all && !measured {

@@ -13,26 +13,23 @@ import (
 
 const metricsFile = "metrics-cadvisor.txt"
 
-// oldestCounters is how old the kubelet's counters may be to stand in for the first of
-// two readings of a node's files.
-const oldestCounters = time.Minute
+// maxCounterAge is the maximum age of kubelet counters that replace the first of two samples of a node's files.
+const maxCounterAge = time.Minute
 
-// Memory that is short is told by files whose counters the kubelet does not have.
+// Above both thresholds a node is sampled twice, because the kubelet lacks the counters that explain memory pressure.
 const (
 	shortShare   = 0.8 // of the limit
 	shortSeconds = 1   // in which some task waited for memory, since the cgroup was made
 )
 
-// pauses are how the nodes of one run are read for rates: twice, or once where the
-// kubelet's counters stand in for the first reading.
+// pauses records how each node is sampled for rates: twice, or once if the kubelet's counters replace the first sample.
 type pauses struct {
 	mu     sync.Mutex
 	sample time.Duration
 	after  map[string]time.Time // of those read once, by node
 }
 
-// of is the time between two samples of a node, 0 for one, which is not to be taken
-// before a moment.
+// of returns the time between a node's two samples. For a single sample it returns 0, and the earliest time to take it.
 func (p *pauses) of(node string) (sample time.Duration, after time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -51,16 +48,15 @@ func (p *pauses) once(node string, after time.Time) {
 	p.after[node] = after
 }
 
-// countsFirst says whether the kubelet's counters are asked for before a node's files
-// are read: for reports of pods, unless a time between two samples was wanted.
+// countsFirst reports whether the kubelet's counters are read before a node's files: for pod reports, unless the user set a sample interval.
 func (a *nodeAccess) countsFirst() bool {
-	return a.access != AccessAPI && a.scope == reader.Pods && (a.asNeeded || a.pauses.sample == 0)
+	readsPodFiles := a.access != AccessAPI && a.scope == reader.Pods
+	return readsPodFiles && (a.asNeeded || a.pauses.sample == 0)
 }
 
-// decide spares a node the second sample where the kubelet has counted for the pods
-// asked for. By the newest of its stamps, which is the node's clock, that has to be as
-// long ago as the samples would lie apart, or is waited for.
-func (c *collector) decide(node string, configz, metrics []byte, received time.Time) {
+// skipSecondSample skips a node's second sample if the kubelet has recent counters for all selected pods. The single sample is then delayed until one
+// interval after those counters, by the node's clock.
+func (c *collector) skipSecondSample(node string, configz, metrics []byte, received time.Time) {
 	sample, _ := c.nodes.pauses.of(node)
 	groups, _ := kubeletstats.ReadPaths(string(metrics))
 	var now time.Time
@@ -69,7 +65,9 @@ func (c *collector) decide(node string, configz, metrics []byte, received time.T
 			now = g.At
 		}
 	}
-	if server := c.client.serverTime(); sample == 0 || now.IsZero() || !server.IsZero() && server.Sub(now).Abs() > oldestCounters {
+	server := c.client.serverTime()
+	staleOrSkewed := !server.IsZero() && server.Sub(now).Abs() > maxCounterAge
+	if sample == 0 || now.IsZero() || staleOrSkewed {
 		return
 	}
 	last := now.Add(-sample)
@@ -78,8 +76,8 @@ func (c *collector) decide(node string, configz, metrics []byte, received time.T
 		object := c.lists["pods"][name.Namespace+"/"+name.Name].object
 		c.mu.Unlock()
 		for _, path := range groupsOf(targetsOf(name, object, configz)) {
-			g, told := groups[path]
-			if !told || now.Sub(g.At) > oldestCounters || shortOfMemory(g) {
+			g, found := groups[path]
+			if !found || now.Sub(g.At) > maxCounterAge || shortOfMemory(g) {
 				return
 			}
 			if shortOfCPU(g) {
@@ -93,8 +91,7 @@ func (c *collector) decide(node string, configz, metrics []byte, received time.T
 	c.nodes.pauses.once(node, received.Add(last.Add(sample).Sub(now)))
 }
 
-// groupsOf are the cgroups of running containers, and of their pods. What does not run
-// has no rate.
+// groupsOf returns the cgroups of running containers and of their pods. Only those have rates.
 func groupsOf(targets []target) []string {
 	var out []string
 	for _, t := range targets {
@@ -110,10 +107,10 @@ func shortOfCPU(g kubeletstats.Counters) bool {
 }
 
 func shortOfMemory(g kubeletstats.Counters) bool {
-	return g.Limit > 0 && g.Memory >= shortShare*g.Limit && !(g.MemoryWaiting < shortSeconds) // or not told
+	return g.Limit > 0 && g.Memory >= shortShare*g.Limit && !(g.MemoryWaiting < shortSeconds) // true for NaN: the kubelet reports no PSI
 }
 
-// waitUntil is an error if ctx ends before.
+// waitUntil sleeps until moment, or returns the error of ctx.
 func waitUntil(ctx context.Context, moment time.Time) error {
 	select {
 	case <-time.After(time.Until(moment)):

@@ -125,7 +125,7 @@ func (p *nodePods) with(ctx context.Context, run nodepod.Run, use func(place) er
 	if p.Via != (nodepod.Via{}) {
 		return p.through(ctx, run.Node, use)
 	}
-	var found roomy
+	var found nodeCapacity
 	var looked sync.WaitGroup
 	looked.Go(func() { found = p.look(ctx, run.Node) })
 	denied := p.denied()

@@ -12,8 +12,8 @@ import (
 	"k8s.io/apimachinery/pkg/fields"
 )
 
-// mostFailureReasons bounds the lists of events, for each of which the API server reads all events.
-const mostFailureReasons = 4
+// maxFailureReasons bounds the lists of events, for each of which the API server reads all events.
+const maxFailureReasons = 4
 
 // eventsOfFailedPods reads the events about pods that the kubelets of some nodes rejected or evicted. Controllers delete such
 // pods, so only events show how many there were. Nothing is requested for nodes without a sign of either.
@@ -24,8 +24,11 @@ func (c *collector) eventsOfFailedPods(ctx context.Context, nodes []string) {
 			query := url.Values{"fieldSelector": {fields.Set{"involvedObject.kind": "Pod", "reason": reason}.AsSelector().String()}}
 			err := c.client.each(ctx, "/api/v1/events", query, wholeObjects, func(l listed) error {
 				var event corev1.Event
-				if err := l.decode(&event); err != nil || !slices.Contains(nodes, event.Source.Host) && !slices.Contains(nodes, event.ReportingInstance) {
+				if err := l.decode(&event); err != nil {
 					return err
+				}
+				if !slices.Contains(nodes, event.Source.Host) && !slices.Contains(nodes, event.ReportingInstance) {
+					return nil
 				}
 				object, key, err := redact(l.data, "events", ofNode)
 				if err == nil {
@@ -55,8 +58,10 @@ func (c *collector) failureReasons(nodes []string) []string {
 			Status struct{ Phase, Reason string }
 		}
 		// Only pods of the nodes' own lists rank higher, and a cluster has too many others to decode.
-		if it.rank > ofCluster && json.Unmarshal(it.object, &pod) == nil && pod.Status.Phase == string(corev1.PodFailed) &&
-			pod.Status.Reason != "" && slices.Contains(nodes, pod.Spec.NodeName) {
+		if it.rank <= ofCluster || json.Unmarshal(it.object, &pod) != nil {
+			continue
+		}
+		if pod.Status.Phase == string(corev1.PodFailed) && pod.Status.Reason != "" && slices.Contains(nodes, pod.Spec.NodeName) {
 			reasons[pod.Status.Reason] = true
 		}
 	}
@@ -66,5 +71,5 @@ func (c *collector) failureReasons(nodes []string) []string {
 			reasons["Evicted"] = true
 		}
 	}
-	return slices.Sorted(maps.Keys(reasons))[:min(len(reasons), mostFailureReasons)]
+	return slices.Sorted(maps.Keys(reasons))[:min(len(reasons), maxFailureReasons)]
 }

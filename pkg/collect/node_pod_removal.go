@@ -17,14 +17,14 @@ import (
 )
 
 const (
-	// removal is how long a node pod's deletion is tried once the API server answers,
-	// and at most after the run's end: what ended the run must not keep its pod alive.
+	// removal is how long a debug pod's deletion is retried once the API server answers. It also extends past the run's end, so that an
+	// interrupt does not leave the pod behind.
 	removal = 3 * time.Second
-	// removalRights are those that removePod takes.
+	// removalRights are the RBAC permissions that removePod needs.
 	removalRights = "get and delete pods"
 )
 
-// remove deletes a pod, if need be a while after the run's end: see removal.
+// remove deletes a debug pod, even after the run was canceled.
 func (p *nodePods) remove(pod *corev1.Pod) error {
 	ctx, cancel := outlasting(p.run, removal)
 	defer cancel()
@@ -32,12 +32,11 @@ func (p *nodePods) remove(pod *corev1.Pod) error {
 }
 
 var (
-	errStays  = errors.New("its deletion has not completed yet")
-	errUnsure = errors.New("it is unknown whether it was created")
+	errStillTerminating = errors.New("its deletion has not completed yet")
+	errCreationUnknown  = errors.New("it is unknown whether it was created")
 )
 
-// isSame says whether the pod that has a node pod's name is that one: by its UID,
-// whatever others made of its labels, or by these where no answer told the UID.
+// isSame reports whether now is the debug pod that this run created: by UID, or by labels if the create response was lost.
 func isSame(pod, now *corev1.Pod) bool {
 	if pod.UID != "" {
 		return now.UID == pod.UID
@@ -45,38 +44,38 @@ func isSame(pod, now *corev1.Pod) bool {
 	return nodepod.Ours(now) && now.Labels[nodepod.RunID] == pod.Labels[nodepod.RunID]
 }
 
-// removePod deletes a node pod at once and waits until it is gone; another of the same
-// name is left alone. An API server that is gone or silent may come back while ctx lasts.
+// removePod deletes a debug pod without a grace period and waits until it is gone. Another pod of the same name is left alone. It retries an
+// unreachable API server until ctx ends.
 func (c *Client) removePod(ctx context.Context, pod *corev1.Pod) error {
-	sure := pod.UID != ""
+	created := pod.UID != ""
 	absent := 0
 	var last error
 	var answered time.Time // first
-	if sure {
-		last = cmp.Or(c.deletePod(ctx, pod, pod.UID), errStays)
+	if created {
+		last = cmp.Or(c.deletePod(ctx, pod, pod.UID), errStillTerminating)
 	}
 
-	const look = 300 * time.Millisecond
-	for pause := look / 16; ; pause = min(2*pause, removal/2) { // so that one falls into what is left after a run's end
+	const pollInterval = 300 * time.Millisecond
+	for pause := pollInterval / 16; ; pause = min(2*pause, removal/2) { // capped, so that a retry fits after the run's end
 		now, err := c.getPodNow(ctx, pod.Namespace, pod.Name)
 		if err == nil || refuses(err) {
-			pause = min(pause, look)
+			pause = min(pause, pollInterval)
 			if answered.IsZero() {
 				answered = time.Now()
 			}
 		}
 		switch {
 		case hasStatus(err, http.StatusNotFound):
-			// A creation whose answer was lost may yet come to pass.
-			if absent++; sure || absent > 3 {
+			// A create request whose response was lost may still succeed.
+			if absent++; created || absent > 3 {
 				return nil
 			}
-			last, pause = errUnsure, look
+			last, pause = errCreationUnknown, pollInterval
 		case err == nil && !isSame(pod, now):
 			return nil
 		case err == nil:
-			sure = true
-			last = cmp.Or(c.deletePod(ctx, pod, now.UID), errStays)
+			created = true
+			last = cmp.Or(c.deletePod(ctx, pod, now.UID), errStillTerminating)
 		case ctx.Err() == nil || last == nil:
 			last = err
 		}
@@ -101,7 +100,7 @@ func (c *Client) deletePod(ctx context.Context, pod *corev1.Pod, uid types.UID) 
 	return err
 }
 
-// warn tells of a pod that is left behind.
+// warn warns of a debug pod that could not be deleted.
 func (p *nodePods) warn(pod *corev1.Pod, err error) {
 	if p.Warn == nil {
 		return

@@ -17,8 +17,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// roomy is what a node has left for a node pod, and what reads its files without one.
-type roomy struct {
+// nodeCapacity is a node's free capacity for a debug pod, and the existing pods that could read its files instead.
+type nodeCapacity struct {
 	room   *nodepod.Room // nil: not known
 	agents nodepod.Agents
 	// kubelet is the root directory of the kubelet, "" where nothing is known of the node.
@@ -28,9 +28,8 @@ type roomy struct {
 	platform platform.Platform
 }
 
-// room looks at a node and its pods just before a node pod is made. What may not be
-// read is not known, and the kubelet will tell.
-func (c *Client) room(ctx context.Context, node string) (roomy, error) {
+// room reads a node and its pods just before a debug pod is created. If RBAC denies that, the capacity is unknown and the kubelet decides.
+func (c *Client) room(ctx context.Context, node string) (nodeCapacity, error) {
 	var object corev1.Node
 	data, err := c.get(ctx, nodePath(node), nil)
 	if err == nil {
@@ -40,9 +39,9 @@ func (c *Client) room(ctx context.Context, node string) (roomy, error) {
 		err = errors.New("the response is not a node")
 	}
 	if err != nil {
-		return roomy{}, err
+		return nodeCapacity{}, err
 	}
-	found := roomy{room: nodepod.NewRoom(&object), devices: deviceplugin.MayRunOn(&object), platform: platform.Of(&object)}
+	found := nodeCapacity{room: nodepod.NewRoom(&object), devices: deviceplugin.MayRunOn(&object), platform: platform.Of(&object)}
 	kubelet := kubeletdir.New(&object)
 	err = c.podsOf(ctx, "/api/v1/pods", node, func(pod *corev1.Pod) {
 		found.room.Take(pod)
@@ -50,15 +49,15 @@ func (c *Client) room(ctx context.Context, node string) (roomy, error) {
 		kubelet.Add(pod)
 	})
 	if err != nil {
-		return roomy{platform: found.platform}, err
+		return nodeCapacity{platform: found.platform}, err
 	}
 	found.kubelet = kubelet.Dir()
 	return found, nil
 }
 
-// look is what is known of the room on a node. Who wants a critical pod is told before it
-// is made that others may go for it: on a full node none is made, so only where that is not known.
-func (p *nodePods) look(ctx context.Context, node string) roomy {
+// look returns a node's free capacity. It warns if the debug pod has a critical priority and the node is or may be full, because the kubelet
+// would evict a pod for it.
+func (p *nodePods) look(ctx context.Context, node string) nodeCapacity {
 	found, err := p.client.room(ctx, node)
 	critical := nodepod.Critical(p.PriorityClass)
 	switch {
@@ -88,8 +87,8 @@ func (c *Client) podsOf(ctx context.Context, path, node string, take func(*corev
 	})
 }
 
-// full is the error of a node that starts no other pod.
-func (r roomy) full() error {
+// full is the error for a node at its pod limit.
+func (r nodeCapacity) full() error {
 	has := "the node has " + r.room.Maximum() + " and cannot start a debug pod"
 	if flags := r.agents.Flags(); flags != "" {
 		return fmt.Errorf("%s; %s reads its files through an existing pod", has, flags)

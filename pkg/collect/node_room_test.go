@@ -53,7 +53,7 @@ func (s *podServer) requested() (all []string) {
 func TestNodePodWithoutRoom(t *testing.T) {
 	t.Parallel()
 	const usual, nothing = "200m 64Mi", "0 0"
-	roomy, tight := map[string]any{"cpu": "2", "memory": "4Gi", "pods": "110"}, map[string]any{"cpu": "1", "memory": "4Gi", "pods": "110"}
+	nodeCapacity, tight := map[string]any{"cpu": "2", "memory": "4Gi", "pods": "110"}, map[string]any{"cpu": "1", "memory": "4Gi", "pods": "110"}
 	for name, c := range map[string]struct {
 		allocatable map[string]any
 		refused     []string // the reasons for the first pods
@@ -61,15 +61,15 @@ func TestNodePodWithoutRoom(t *testing.T) {
 		want        []string
 		gap         string
 	}{
-		"room":                {allocatable: roomy, want: []string{usual}},
+		"room":                {allocatable: nodeCapacity, want: []string{usual}},
 		"none":                {allocatable: tight, want: []string{nothing}},
 		"nothing known":       {hidden: true, want: []string{usual}},
-		"CPU just taken":      {allocatable: roomy, refused: []string{"OutOfcpu"}, want: []string{usual, nothing}},
-		"memory just taken":   {allocatable: roomy, refused: []string{"OutOfmemory"}, want: []string{usual, nothing}},
-		"no NUMA node has it": {allocatable: roomy, refused: []string{"TopologyAffinityError"}, want: []string{usual, nothing}},
+		"CPU just taken":      {allocatable: nodeCapacity, refused: []string{"OutOfcpu"}, want: []string{usual, nothing}},
+		"memory just taken":   {allocatable: nodeCapacity, refused: []string{"OutOfmemory"}, want: []string{usual, nothing}},
+		"no NUMA node has it": {allocatable: nodeCapacity, refused: []string{"TopologyAffinityError"}, want: []string{usual, nothing}},
 		"a webhook asks":      {allocatable: tight, refused: []string{"OutOfcpu", "OutOfcpu"}, want: []string{nothing}, gap: "no free capacity for the debug pod (OutOfcpu"},
 		"hidden and taken":    {hidden: true, refused: []string{"OutOfcpu"}, want: []string{usual, nothing}},
-		"last place taken":    {allocatable: roomy, refused: []string{"OutOfpods"}, want: []string{usual}, gap: "the node has its maximum number of pods (110) and cannot start a debug pod"},
+		"last place taken":    {allocatable: nodeCapacity, refused: []string{"OutOfpods"}, want: []string{usual}, gap: "the node has its maximum number of pods (110) and cannot start a debug pod"},
 		"hidden and full":     {hidden: true, refused: []string{"OutOfpods"}, want: []string{usual}, gap: "--via=ds/NAMESPACE/NAME reads its files"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 
 const sparedTimer = "no debug pod was started, because it would restart consolidateAfter; use --access=node"
 
-// sparesTimer reports whether a debug pod would delay the consolidation of a node on which nothing calls for one.
+// sparesTimer reports whether to skip the debug pod on a healthy Karpenter node, because it would restart consolidateAfter.
 func (c *collector) sparesTimer(name string) bool {
 	pods, node := c.nodes.pods, c.nodeObject(name)
 	if pods.SparedTimer == nil || node == nil || node.Labels[poolLabel] == "" {
@@ -41,7 +41,10 @@ func (c *collector) hasUnhealthyPod(node string) bool {
 	defer c.mu.Unlock()
 	for _, item := range c.lists["pods"] {
 		var pod corev1.Pod
-		if bytes.Contains(item.object, []byte(node)) && json.Unmarshal(item.object, &pod) == nil && pod.Spec.NodeName == node && !workload.HealthOf(&pod).Well() {
+		if !bytes.Contains(item.object, []byte(node)) || json.Unmarshal(item.object, &pod) != nil {
+			continue
+		}
+		if pod.Spec.NodeName == node && !workload.HealthOf(&pod).Well() {
 			return true
 		}
 	}

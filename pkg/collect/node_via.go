@@ -50,7 +50,7 @@ func (c *Client) viaPod(ctx context.Context, node string, via nodepod.Via) (*cor
 	return pod, views, nil
 }
 
-// through lets use read in the pod of the node that --via names.
+// through calls use with the pod that --via names on the node, trying each container until one has a shell.
 func (p *nodePods) through(ctx context.Context, node string, use func(place) error) error {
 	pod, views, err := p.client.viaPod(ctx, node, p.Via)
 	if err != nil {
@@ -72,7 +72,7 @@ func (p *nodePods) through(ctx context.Context, node string, use func(place) err
 	return nil
 }
 
-// reader is what the reader is told there beside what it is asked for.
+// reader adds the root and kubelet directory of this place to the reader's options.
 func (at place) reader(o reader.Options) reader.Options {
 	if at.of != "" {
 		return nodepod.Reader(string(at.of), at.kubelet, o)

@@ -16,8 +16,8 @@ const (
 	withProvisioners = karpenterGroup + "/v1alpha5"
 )
 
-// pools reads Karpenter's NodePools in the version that the API server serves, and says by the path of that version where the rest of its
-// objects are. Of a Karpenter that has none the Provisioners are read.
+// pools reads Karpenter's NodePools in the version that the API server serves, and returns that version's API path. Before Karpenter 0.32 it
+// reads Provisioners.
 func (c *collector) pools(ctx context.Context) (version string, err error) {
 	version = karpenterGroup + "/v1"
 	err = c.list(ctx, NodePools, nodePoolsPath, nil, ofCluster)

@@ -94,24 +94,32 @@ func (c *collector) notice(namespace string, spec *corev1.PodSpec, status *corev
 	}
 }
 
-// mayWaitForVolume says whether a pod with claims is on its node, and none of its containers has begun.
+// mayWaitForVolume reports whether a pod with claims is scheduled, and none of its containers has started.
 func mayWaitForVolume(spec *corev1.PodSpec, status *corev1.PodStatus) bool {
-	begun := func(s corev1.ContainerStatus) bool {
-		return s.State.Waiting == nil || s.State.Waiting.Reason != "ContainerCreating" && s.State.Waiting.Reason != "PodInitializing"
+	if spec.NodeName == "" || status.Phase != corev1.PodPending {
+		return false
 	}
-	return spec.NodeName != "" && status.Phase == corev1.PodPending && !slices.ContainsFunc(status.InitContainerStatuses, begun) && !slices.ContainsFunc(status.ContainerStatuses, begun) &&
-		slices.ContainsFunc(spec.Volumes, func(v corev1.Volume) bool { return v.PersistentVolumeClaim != nil || v.Ephemeral != nil })
+	if slices.ContainsFunc(status.InitContainerStatuses, pastCreation) || slices.ContainsFunc(status.ContainerStatuses, pastCreation) {
+		return false
+	}
+	return slices.ContainsFunc(spec.Volumes, func(v corev1.Volume) bool { return v.PersistentVolumeClaim != nil || v.Ephemeral != nil })
 }
 
-// claims reads the volume claims beside pods that lack a volume, with the events about them, and
-// what volumes there are; known says that the lists are read anyhow.
-func (c *collector) claims(ctx context.Context, known bool) {
+// pastCreation reports whether the kubelet has tried to start a container, which it does only after mounting the volumes.
+func pastCreation(s corev1.ContainerStatus) bool {
+	waiting := s.State.Waiting
+	return waiting == nil || (waiting.Reason != "ContainerCreating" && waiting.Reason != "PodInitializing")
+}
+
+// claims reads the PersistentVolumeClaims and their events in namespaces where a pod waits for a volume, and the PersistentVolumes. With
+// alreadyListed it reads only the events.
+func (c *collector) claims(ctx context.Context, alreadyListed bool) {
 	for namespace := range c.unbound {
 		within := "/api/v1/namespaces/" + url.PathEscape(namespace)
 		c.work.Go(func() {
 			c.eventsOf(ctx, within+"/events", "involvedObject.kind=PersistentVolumeClaim", "list events in namespace "+namespace)
 		})
-		if known {
+		if alreadyListed {
 			continue
 		}
 		c.work.Go(func() {
@@ -120,7 +128,7 @@ func (c *collector) claims(ctx context.Context, known bool) {
 			}
 		})
 	}
-	if len(c.unbound) > 0 && !known {
+	if len(c.unbound) > 0 && !alreadyListed {
 		c.work.Go(func() { _ = c.whole(ctx, "persistentvolumes", "/api/v1/persistentvolumes", "") })
 	}
 }

@@ -20,8 +20,8 @@ import (
 
 const (
 	metricsAPI = "/apis/metrics.k8s.io/v1beta1"
-	// mostMetricsLists is how many namespaces are listed one by one, unless RBAC denies the list of all.
-	mostMetricsLists = 20
+	// maxMetricsLists is how many namespaces are listed one by one, unless RBAC denies the list of all.
+	maxMetricsLists = 20
 )
 
 // usageOfUnmeasured reads from the Metrics API the usage of the pods asked for whose node reported none.
@@ -62,7 +62,7 @@ func (c *collector) podMetrics(ctx context.Context, pods []types.NamespacedName)
 			return c.keep(kubeletstats.PodMetrics, l.data)
 		})
 	}
-	if len(in) > mostMetricsLists {
+	if len(in) > maxMetricsLists {
 		if err := read("/pods", nil); !hasStatus(err, http.StatusForbidden) {
 			c.metricsGap(kubeletstats.PodMetrics, err, " of all namespaces")
 			return

@@ -162,6 +162,7 @@ func (c *collector) keepProcesses(root string, t target, files []reader.File) {
 
 // isContainerFile reports whether a file of a node is one that keepProcesses stores.
 func isContainerFile(file string) bool {
-	_, inside, ok := strings.Cut(strings.TrimPrefix(file, program.ContainerFolder("")), "/")
-	return ok && strings.HasPrefix(file, program.ContainerFolder("")) && strings.HasPrefix(inside, "proc/") && reader.Reads(inside)
+	rest, inContainer := strings.CutPrefix(file, program.ContainerFolder(""))
+	_, inside, _ := strings.Cut(rest, "/")
+	return inContainer && strings.HasPrefix(inside, "proc/") && reader.Reads(inside)
 }

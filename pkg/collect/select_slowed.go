@@ -18,17 +18,17 @@ import (
 )
 
 const (
-	// mostCounted is how many kubelets are asked which pods to choose, as many as for a table.
-	mostCounted = 50
-	// countedTimeout bounds what a kubelet that is gone costs a question that can do without it.
-	countedTimeout = 5 * time.Second
-	// leastPeriods and leastAge are what a share has to be of.
-	leastPeriods = 100
-	leastAge     = time.Minute
+	// maxRankingKubelets bounds the kubelets that are queried to rank pods, as in top.
+	maxRankingKubelets = 50
+	// rankingTimeout is short, because the ranking works without an unreachable kubelet.
+	rankingTimeout = 5 * time.Second
+	// A share is ignored below minPeriods CFS periods, or below a container age of minAge.
+	minPeriods = 100
+	minAge     = time.Minute
 )
 
-// findSlowed asks the kubelets which pods are throttled or wait for CPU, for the API server does not know, and lets them count in the order of
-// the pods. What they told becomes a part of the snapshot, where the same order follows from it.
+// findSlowed queries the kubelets for throttled and CPU-starved pods, which the API server cannot show, and sorts pods accordingly. The
+// result is stored in the snapshot, so that a bundle gives the same order.
 func (c *collector) findSlowed(ctx context.Context, pods []selectedPod) {
 	on := map[string]int{}
 	for _, pod := range pods {
@@ -37,11 +37,11 @@ func (c *collector) findSlowed(ctx context.Context, pods []selectedPod) {
 		}
 	}
 	nodes := slices.SortedFunc(maps.Keys(on), func(a, b string) int { return cmp.Or(cmp.Compare(on[b], on[a]), cmp.Compare(a, b)) })
-	told := make([]map[kubeletstats.Cgroup]kubeletstats.Counters, min(len(nodes), mostCounted))
-	short, cancel := context.WithTimeout(ctx, countedTimeout)
+	byCgroup := make([]map[kubeletstats.Cgroup]kubeletstats.Counters, min(len(nodes), maxRankingKubelets))
+	short, cancel := context.WithTimeout(ctx, rankingTimeout)
 	defer cancel()
 	var asking sync.WaitGroup
-	for i := range told {
+	for i := range byCgroup {
 		asking.Go(func() {
 			data, err := c.client.get(short, nodePath(nodes[i])+"/proxy/metrics/cadvisor", nil)
 			if err == nil {
@@ -50,7 +50,7 @@ func (c *collector) findSlowed(ctx context.Context, pods []selectedPod) {
 			if err != nil {
 				return // a report of the node will say why
 			}
-			told[i], _ = kubeletstats.Read(string(data))
+			byCgroup[i], _ = kubeletstats.Read(string(data))
 			c.mu.Lock()
 			defer c.mu.Unlock()
 			c.counted[nodes[i]] = data
@@ -64,14 +64,14 @@ func (c *collector) findSlowed(ctx context.Context, pods []selectedPod) {
 		if i < 0 {
 			continue
 		}
-		if i >= len(told) || told[i] == nil {
+		if i >= len(byCgroup) || byCgroup[i] == nil {
 			found.Unknown++
-			if i < len(told) || told[0] == nil {
+			if i < len(byCgroup) || byCgroup[0] == nil {
 				unanswered = append(unanswered, pod)
 			}
 			continue
 		}
-		if s := slowness(told[i], pod.pod); s.Share > 0 {
+		if s := slowness(byCgroup[i], pod.pod); s.Share > 0 {
 			found.Pods[pod.name.String()] = s
 		}
 	}
@@ -105,9 +105,8 @@ func (c *collector) nearLimits(ctx context.Context, pods []selectedPod) map[stri
 	return found
 }
 
-// slowness is the largest share of its periods in which a quota cut a cgroup of the pod short, or of its time in which a container waited for
-// CPU, since it was made.
-func slowness(told map[kubeletstats.Cgroup]kubeletstats.Counters, pod *corev1.Pod) workload.Slowness {
+// slowness is the highest share, since its start, of throttled CFS periods or of time spent waiting for CPU in any of the pod's cgroups.
+func slowness(byCgroup map[kubeletstats.Cgroup]kubeletstats.Counters, pod *corev1.Pod) workload.Slowness {
 	var worst workload.Slowness
 	take := func(state string, part, of float64) {
 		if share := part / of; share > worst.Share { // false for what is not known
@@ -122,14 +121,14 @@ func slowness(told map[kubeletstats.Cgroup]kubeletstats.Counters, pod *corev1.Po
 		}
 	}
 	for name, start := range started {
-		counters, ok := told[kubeletstats.Cgroup{Namespace: pod.Namespace, Pod: pod.Name, Container: name}]
+		counters, ok := byCgroup[kubeletstats.Cgroup{Namespace: pod.Namespace, Pod: pod.Name, Container: name}]
 		if !ok || !counters.IsOf(cgroup.PodUID(pod)) {
 			continue
 		}
-		if counters.Periods >= leastPeriods {
+		if counters.Periods >= minPeriods {
 			take("Throttled", counters.Throttled, counters.Periods)
 		}
-		if age := counters.At.Sub(start); !start.IsZero() && age >= leastAge {
+		if age := counters.At.Sub(start); !start.IsZero() && age >= minAge {
 			take("WaitsForCPU", counters.CPUWaiting, age.Seconds())
 		}
 	}

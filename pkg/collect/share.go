@@ -23,7 +23,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// ToolName begins what bundles say of the tool that wrote them, if it is this one.
+// ToolName is the prefix of the tool field in this plugin's bundles.
 const ToolName = "kubectl-noderes"
 
 // WriteRedacted writes a bundle that is to be passed on. One that was made by hand, by kubectl or by an older release may hold
@@ -74,7 +74,8 @@ func redactList(data []byte, resource string, asked func(string) bool) []byte {
 		Kind  string            `json:"kind"`
 		Items []json.RawMessage `json:"items"`
 	}
-	if json.Unmarshal(data, &list) != nil || list.Items == nil && !strings.HasSuffix(list.Kind, "List") {
+	isList := json.Unmarshal(data, &list) == nil && (list.Items != nil || strings.HasSuffix(list.Kind, "List"))
+	if !isList {
 		objects, err := manifest.Parse(data, "the list")
 		if err != nil {
 			return []byte("{}\n") // as unreadable as it was
@@ -119,7 +120,8 @@ func isNeighbour(o map[string]any, resource string, asked func(string) bool) boo
 	if resource == "events" {
 		reporter, _ := o["reportingComponent"].(string)
 		source := cmp.Or(textAt(o, "source", "component"), reporter)
-		return textAt(o, "involvedObject", "kind") == "Pod" && !asked(textAt(o, "involvedObject", "namespace")) && source != karpenterSource && source != autoscalerSource
+		fromAutoscaler := source == karpenterSource || source == autoscalerSource
+		return textAt(o, "involvedObject", "kind") == "Pod" && !asked(textAt(o, "involvedObject", "namespace")) && !fromAutoscaler
 	}
 	return resource == "pods" && !asked(textAt(o, "metadata", "namespace"))
 }
@@ -129,7 +131,7 @@ func redactNodeFile(name string, data []byte) []byte {
 	if sample, ok := strings.CutPrefix(name, "samples/"); ok {
 		_, name, _ = strings.Cut(sample, "/")
 	}
-	if file, ok := strings.CutPrefix(name, "root/"); ok && (reader.Reads(file) || isContainerFile(file) || isKubeletConfig(data)) {
+	if file, ok := strings.CutPrefix(name, "root/"); ok && isCollectedFile(file, data) {
 		return maskNodeFile(name, data)
 	}
 	switch name {
@@ -143,6 +145,11 @@ func redactNodeFile(name string, data []byte) []byte {
 		return maskNodeFile(name, data)
 	}
 	return nil
+}
+
+// isCollectedFile reports whether a live run would have collected this file of a node.
+func isCollectedFile(file string, data []byte) bool {
+	return reader.Reads(file) || isContainerFile(file) || isKubeletConfig(data)
 }
 
 // maskNodeFile masks the files of a node that hold free text.
@@ -160,12 +167,15 @@ func maskNodeFile(name string, data []byte) []byte {
 	return data
 }
 
-// isKubeletConfig tells the kubelet's configuration from a kubeconfig that some distributions keep under the same name, and from
+// isKubeletConfig distinguishes the kubelet's configuration from a kubeconfig that some distributions keep under the same name, and from
 // user data and kubeadm files that include it.
 func isKubeletConfig(data []byte) bool {
 	var config struct {
 		Kind string `json:"kind"`
 	}
-	return bytes.Contains(data, []byte("KubeletConfiguration")) && !bytes.Contains(data, []byte("staticPodURL")) && !bytes.Contains(data, []byte("\n---")) &&
-		yaml.Unmarshal(data, &config) == nil && config.Kind == "KubeletConfiguration"
+	mayHoldSecrets := bytes.Contains(data, []byte("staticPodURL")) || bytes.Contains(data, []byte("\n---"))
+	if mayHoldSecrets || !bytes.Contains(data, []byte("KubeletConfiguration")) {
+		return false
+	}
+	return yaml.Unmarshal(data, &config) == nil && config.Kind == "KubeletConfiguration"
 }

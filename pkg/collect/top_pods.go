@@ -22,54 +22,52 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// topNode is one whose use is read, with the UIDs of those of the pods that it has.
+// topNode is a node whose usage is read, with the UIDs of its pods in the table.
 type topNode struct {
 	name   string
 	pods   []string
 	listed []listedPod
 }
 
-// listedPod is a pod of the table: as it came, while it may be that the use of its node is
-// read, and as JSON what there is to say of it where that is not so. Of a large cluster that
-// is most of them.
+// listedPod is a pod of the table. came is the API's whole response, kept while its node may still be read. bare is the JSON of its podHead,
+// which is enough for the other pods: most of a large cluster.
 type listedPod struct {
-	key  string
-	came listed
-	bare json.RawMessage
+	key      string
+	received listed
+	bare     json.RawMessage
 }
 
-// nodesOf reads the subjects. Of their nodes it gives those of most pods, as many as
-// are asked, and says how many are left.
+// nodesOf lists the subjects. It returns the nodes with the most pods, up to the limit, and the number of other nodes.
 func (t *Top) nodesOf(ctx context.Context, c *collector) (asked []topNode, left int, err error) {
 	nodes, err := t.subjects(ctx, c)
 	slices.SortFunc(nodes, func(a, b topNode) int {
 		return cmp.Or(cmp.Compare(len(b.listed), len(a.listed)), cmp.Compare(a.name, b.name))
 	})
-	most := min(len(nodes), t.mostNodes())
+	nodeLimit := min(len(nodes), t.maxNodes())
 	for i := range nodes {
 		for _, pod := range nodes[i].listed {
-			if i >= most || pod.came.data == nil {
+			if i >= nodeLimit || pod.received.data == nil {
 				c.hold("pods", pod.key, pod.bare)
-			} else if err := nodes[i].take(c, pod.came); err != nil {
+			} else if err := nodes[i].take(c, pod.received); err != nil {
 				return nil, 0, err
 			}
 		}
-		if i < most && len(nodes[i].pods) == 0 && !t.want.OfNodes {
+		if i < nodeLimit && len(nodes[i].pods) == 0 && !t.want.OfNodes {
 			if err := t.podsOf(ctx, c, &nodes[i]); err != nil {
 				return nil, 0, err
 			}
 		}
 		nodes[i].listed = nil
 	}
-	return nodes[:most], len(nodes) - most, err
+	return nodes[:nodeLimit], len(nodes) - nodeLimit, err
 }
 
-func (t *Top) mostNodes() int { return max(t.want.MostNodes, 1) }
+func (t *Top) maxNodes() int { return max(t.want.MostNodes, 1) }
 
-// take keeps what the table needs of a pod whose node's use is read.
-func (n *topNode) take(c *collector, came listed) error {
+// take keeps the fields that the table needs of a pod whose node is read.
+func (n *topNode) take(c *collector, received listed) error {
 	var pod corev1.Pod
-	if err := came.decode(&pod); err != nil {
+	if err := received.decode(&pod); err != nil {
 		return errNoPod
 	}
 	return n.takePod(c, &pod)
@@ -102,7 +100,7 @@ func (t *Top) podsOf(ctx context.Context, c *collector, n *topNode) error {
 	}), "", "list pods "+where)
 }
 
-// podList is where the table's pods are listed, and what that is called.
+// podList returns the API path of the table's pods, and its scope in words.
 func (t *Top) podList() (path, where string, err error) {
 	if t.want.Namespace == "" {
 		return "/api/v1/pods", "of all namespaces", nil
@@ -123,9 +121,9 @@ func (t *Top) subjects(ctx context.Context, c *collector) ([]topNode, error) {
 	if err != nil {
 		return nil, err
 	}
-	table := podTable{most: t.mostNodes(), containers: t.want.Containers, nodes: map[string]*topNode{}}
+	table := podTable{nodeLimit: t.maxNodes(), containers: t.want.Containers, nodes: map[string]*topNode{}}
 	if len(t.want.Names) > 0 {
-		table.most = len(t.want.Names)
+		table.nodeLimit = len(t.want.Names)
 		err = t.named(ctx, c, path, table.add)
 	} else {
 		query := t.labelled()
@@ -148,7 +146,8 @@ func (t *Top) subjects(ctx context.Context, c *collector) ([]topNode, error) {
 		if err == nil {
 			_, err = c.client.get(ctx, nodePath(t.want.Node), nil)
 		}
-		if hasStatus(err, http.StatusNotFound) || err != nil && !hasAnyStatus(err) {
+		noResponse := err != nil && !hasAnyStatus(err)
+		if hasStatus(err, http.StatusNotFound) || noResponse {
 			return nil, subjectError(err, fmt.Sprintf("nodes %q not found", t.want.Node), "get nodes")
 		}
 	}
@@ -160,9 +159,9 @@ func (t *Top) subjects(ctx context.Context, c *collector) ([]topNode, error) {
 			continue
 		}
 		for _, pod := range n.listed { // on no node that could be read
-			if pod.came.data == nil {
+			if pod.received.data == nil {
 				c.hold("pods", pod.key, pod.bare)
-			} else if err := n.take(c, pod.came); err != nil {
+			} else if err := n.take(c, pod.received); err != nil {
 				return nil, err
 			}
 		}
@@ -170,7 +169,7 @@ func (t *Top) subjects(ctx context.Context, c *collector) ([]topNode, error) {
 	return nodes, nil
 }
 
-// named reads pods by their names. Those that cannot be had are failed.
+// named gets pods by name, and records each failure.
 func (t *Top) named(ctx context.Context, c *collector, path string, add func(podHead, listed) error) error {
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(t.want.Names))) {
 		err := segments(name)
@@ -185,32 +184,31 @@ func (t *Top) named(ctx context.Context, c *collector, path string, add func(pod
 			c.fail(name, err)
 			continue
 		}
-		came := listed{data: data}
-		head, err := came.podHead()
+		received := listed{data: data}
+		head, err := received.podHead()
 		if err != nil {
 			return err
 		}
-		if err := add(head, came); err != nil {
+		if err := add(head, received); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// podTable gathers the pods by their nodes. Pods are kept as they came until there are
-// more nodes than are read: then most of them would be kept in vain.
+// podTable groups pods by node. It keeps whole pods only until there are more nodes than will be read, to save memory.
 type podTable struct {
-	most       int
+	nodeLimit  int
 	containers bool
 	nodes      map[string]*topNode
 	large      bool
 	size       int
 }
 
-func (t *podTable) add(head podHead, came listed) error {
+func (t *podTable) add(head podHead, received listed) error {
 	if t.containers || strings.HasPrefix(head.Metadata.Name, nodepod.NamePrefix) {
 		var pod corev1.Pod
-		if err := came.decode(&pod); err != nil {
+		if err := received.decode(&pod); err != nil {
 			return errNoPod
 		}
 		if nodepod.Ours(&pod) {
@@ -224,11 +222,11 @@ func (t *podTable) add(head podHead, came listed) error {
 	if n == nil {
 		n = &topNode{name: head.Spec.NodeName}
 		t.nodes[n.name] = n
-		if !t.large && len(t.nodes) > t.most {
+		if !t.large && len(t.nodes) > t.nodeLimit {
 			t.large, t.size = true, 0
 			for _, n := range t.nodes {
 				for i := range n.listed {
-					n.listed[i].came = listed{}
+					n.listed[i].received = listed{}
 				}
 			}
 		}
@@ -239,16 +237,16 @@ func (t *podTable) add(head podHead, came listed) error {
 	}
 	pod := listedPod{key: head.Metadata.Namespace + "/" + head.Metadata.Name, bare: bare}
 	if !t.large {
-		pod.came = listed{slices.Clone(came.data), came.protobuf}
+		pod.received = listed{slices.Clone(received.data), received.protobuf}
 	}
-	if t.size += len(bare) + len(pod.came.data); t.size > snapshot.MaxFileBytes {
+	if t.size += len(bare) + len(pod.received.data); t.size > snapshot.MaxFileBytes {
 		return errors.New("too many pods to compare: specify a namespace or a node")
 	}
 	n.listed = append(n.listed, pod)
 	return nil
 }
 
-// podHead is what a table says of a pod of whose use nothing is read.
+// podHead is what the table shows of a pod whose usage is not read.
 type podHead struct {
 	Metadata struct {
 		Namespace string    `json:"namespace"`
@@ -271,8 +269,7 @@ type containerName struct {
 
 var errNoPod = errors.New("a list item is not a pod")
 
-// podHead reads these few fields alone, which takes a small part of the time that a whole
-// pod takes.
+// podHead decodes only these fields, which is much faster than decoding the pod.
 func (l listed) podHead() (podHead, error) {
 	var head podHead
 	if !l.protobuf {

@@ -26,12 +26,12 @@ import (
 
 const (
 	ec2NodeClasses = "ec2nodeclasses.karpenter.k8s.aws"
-	// mostShortLived bounds the nodes of each NodePool whose pods budgets reads.
-	mostShortLived = 5
+	// maxShortLivedNodes bounds the nodes of each NodePool whose pods budgets reads.
+	maxShortLivedNodes = 5
 )
 
-// peerEvictions reads the events in which an autoscaler evicted another pod of the same workload. Such pods are gone, so only their
-// names tell the workload. A failure leaves no gap of its own: the pod's events need the same permission.
+// peerEvictions reads the events in which an autoscaler evicted another pod of the same workload. Such pods are gone, so only their names
+// identify the workload. A failure leaves no gap of its own: the pod's events need the same permission.
 func (c *collector) peerEvictions(ctx context.Context, pod *metav1.ObjectMeta) {
 	peers := workload.PeerNames(pod)
 	names, err := regexp.Compile("^(?:" + peers + ")$")
@@ -84,7 +84,7 @@ func (c *collector) shortLivedPods(ctx context.Context) {
 	read := map[string]int{}
 	for _, claim := range c.keptClaims() {
 		pool := claim.Labels[poolLabel]
-		if !disruption.ExpiresSoon(claim.Spec) || claim.Status.NodeName == "" || read[pool] == mostShortLived {
+		if !disruption.ExpiresSoon(claim.Spec) || claim.Status.NodeName == "" || read[pool] == maxShortLivedNodes {
 			continue
 		}
 		read[pool]++

@@ -11,8 +11,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// volumeHolders reads who else uses the claims of a pod whose volume cannot be attached, and whether the nodes of those answer: most often
-// one of them still has it.
+// volumeHolders reads the other pods that use the claims of a pod whose volume cannot be attached, and their nodes. Usually the volume is
+// still attached to one of them.
 func (c *collector) volumeHolders(ctx context.Context, name types.NamespacedName) {
 	c.mu.Lock()
 	known := c.holders[name.Namespace] || c.counting != nil // a census has read all pods
@@ -35,7 +35,9 @@ func (c *collector) volumeHolders(ctx context.Context, name types.NamespacedName
 	wanted := claimsOf(&subject)
 	for _, pod := range pods {
 		node := pod.Spec.NodeName
-		if node == "" || node == subject.Spec.NodeName || segments(node) != nil || !slices.ContainsFunc(claimsOf(&pod), func(claim string) bool { return slices.Contains(wanted, claim) }) {
+		onOtherNode := node != subject.Spec.NodeName && segments(node) == nil
+		sharesClaim := slices.ContainsFunc(claimsOf(&pod), func(claim string) bool { return slices.Contains(wanted, claim) })
+		if !onOtherNode || !sharesClaim {
 			continue
 		}
 		if data, err := c.client.get(ctx, nodePath(node), nil); err == nil {
@@ -54,11 +56,14 @@ func claimsOf(pod *corev1.Pod) []string {
 	return out
 }
 
-// said says whether an event of a reason is about a pod.
-func (c *collector) said(pod types.NamespacedName, reason string) bool {
+// hasEvent reports whether a pod has an event with the reason.
+func (c *collector) hasEvent(pod types.NamespacedName, reason string) bool {
 	for _, item := range c.itemsOf("events", pod.Namespace) {
 		var event corev1.Event
-		if json.Unmarshal(item, &event) == nil && event.Reason == reason && event.InvolvedObject.Kind == "Pod" && event.InvolvedObject.Name == pod.Name {
+		if json.Unmarshal(item, &event) != nil {
+			continue
+		}
+		if event.Reason == reason && event.InvolvedObject.Kind == "Pod" && event.InvolvedObject.Name == pod.Name {
 			return true
 		}
 	}

@@ -13,19 +13,19 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/prometheus"
 )
 
-// found is what a server stores of a subject.
+// found describes the series that a server has for a subject.
 type found struct {
-	// labels are what it calls them, by metric; those that it lacks are not there.
+	// labels has the names of the pod labels, for each metric that the server has.
 	labels map[string]prometheus.Labels
-	// match tells the subject's cluster from others.
+	// match selects the subject's cluster.
 	match []string
-	// pods is how many it knows.
+	// pods counts the pods that have series.
 	pods int
-	// warning is why that may not be all.
+	// warning is the server's warning of a partial response.
 	warning string
 }
 
-// findSeries looks which of the metrics are there and what their labels are called.
+// findSeries discovers which metrics exist, and the names of their labels.
 func findSeries(ctx context.Context, server Server, ask Ask, subject prometheus.Subject) (found, error) {
 	series, warning, err := listSeries(ctx, server, ask.Window, subject)
 	probed := isUnsupported(err)
@@ -39,7 +39,7 @@ func findSeries(ctx context.Context, server Server, ask Ask, subject prometheus.
 	pods := map[string]bool{}
 	for _, s := range series {
 		name := s["__name__"]
-		for _, labels := range prometheus.KnownLabels() { // the first that fits: labels of the scraped pod stand in the way of others
+		for _, labels := range prometheus.KnownLabels() { // the first match wins, because the scraped pod's own labels can shadow the others
 			if !is(s, labels) {
 				continue
 			}
@@ -65,13 +65,13 @@ func findSeries(ctx context.Context, server Server, ask Ask, subject prometheus.
 
 // listSeries asks for the labels of all metrics at once, without reading a value.
 func listSeries(ctx context.Context, server Server, w prometheus.Window, subject prometheus.Subject) (series []map[string]string, warning string, err error) {
-	query := url.Values{"start": {seconds(w.From)}, "end": {seconds(w.Until)}, "limit": {strconv.Itoa(mostSeries)}}
+	query := url.Values{"start": {seconds(w.From)}, "end": {seconds(w.Until)}, "limit": {strconv.Itoa(maxSeries)}}
 	for _, labels := range prometheus.KnownLabels() {
 		query.Add("match[]", subject.All(labels))
 	}
 	data, err := server.get(ctx, "/api/v1/series", query)
 	if err != nil {
-		return nil, "", explained(err)
+		return nil, "", withHint(err)
 	}
 	series, err = prometheus.ParseSeries(data)
 	return series, prometheus.Warning(data), err
@@ -80,9 +80,11 @@ func listSeries(ctx context.Context, server Server, w prometheus.Window, subject
 // isUnsupported reports whether a server rejected a request as such. Google's managed store takes no regular expression for a metric's name;
 // Azure's takes none at all in a request for series, and at most 12 hours.
 func isUnsupported(err error) bool {
+	if errors.As(err, new(*prometheus.ServerError)) {
+		return true
+	}
 	var status *StatusError
-	return errors.As(err, new(*prometheus.ServerError)) ||
-		errors.As(err, &status) && slices.Contains([]int{http.StatusBadRequest, http.StatusUnprocessableEntity, http.StatusNotImplemented}, status.Code)
+	return errors.As(err, &status) && slices.Contains([]int{http.StatusBadRequest, http.StatusUnprocessableEntity, http.StatusNotImplemented}, status.Code)
 }
 
 // probes stand for all metrics of their exporter.

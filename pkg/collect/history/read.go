@@ -1,5 +1,5 @@
-// Package history asks a Prometheus, or what speaks its API, for the past of pods, and says where one can be. How its server is reached is for
-// others: by a URL with credentials of its own, or through the API server.
+// Package history discovers Prometheus-compatible servers and queries them for the history of pods. A server is reached by a URL with its
+// own credentials, or through the API server.
 package history
 
 import (
@@ -24,17 +24,17 @@ import (
 )
 
 const (
-	// parallel bounds the queries under way at once: a Prometheus has 20 places by default, for all who ask.
+	// parallel bounds the concurrent queries: by default Prometheus runs 20 for all its clients.
 	parallel = 6
-	// mostSeries bounds what a server is asked to list.
-	mostSeries = 200_000
-	// mostPeers bounds the pods that are read only to compare one with them.
-	mostPeers = 100
-	// again is how long a server has to recover before it is asked once more.
-	again = 300 * time.Millisecond
+	// maxSeries bounds what a server is asked to list.
+	maxSeries = 200_000
+	// maxPeers bounds the pods that are read only to compare one with them.
+	maxPeers = 100
+	// retryDelay is the delay before the one retry.
+	retryDelay = 300 * time.Millisecond
 )
 
-// Server is one that answers by Prometheus' API.
+// Server is a Prometheus-compatible server.
 type Server struct {
 	// Name is for people, without credentials.
 	Name string
@@ -42,21 +42,21 @@ type Server struct {
 	Get func(ctx context.Context, path string, query url.Values) ([]byte, error)
 }
 
-// get asks once more where a server, or what stands before it, was overloaded for a moment.
+// get retries once if the server or its proxy is overloaded.
 func (s Server) get(ctx context.Context, path string, query url.Values) ([]byte, error) {
 	data, err := s.Get(ctx, path, query)
 	var status *StatusError
 	if errors.As(err, &status) && (status.Code == http.StatusTooManyRequests || status.Code >= http.StatusBadGateway) {
 		select {
 		case <-ctx.Done():
-		case <-time.After(again):
+		case <-time.After(retryDelay):
 			return s.Get(ctx, path, query)
 		}
 	}
 	return data, err
 }
 
-// StatusError is an answer that is none.
+// StatusError is an HTTP error response.
 type StatusError struct {
 	Code int
 	Text string
@@ -70,37 +70,37 @@ func (e *StatusError) Error() string {
 	return text
 }
 
-// Ask is what is wanted of the past.
+// Ask is a request for history.
 type Ask struct {
 	prometheus.Window
 	Subjects []prometheus.Subject
-	// UIDs are those of the pods that are there, by which they are told from others of their names in other clusters.
+	// UIDs are those of the current pods. They distinguish them from pods of the same name in other clusters.
 	UIDs map[types.UID]bool
 	// Metrics are those that are wanted.
 	Metrics []prometheus.Metric
-	// Unasked says that nobody asked for the past, but a kill that needs it.
+	// Unasked is true if the history is read without --since, to explain a kill.
 	Unasked bool
 }
 
-// Answers are files of a bundle by their names below its folder of the past.
+// Answers are the responses, by their file names in a bundle's history folder.
 type Answers struct {
 	Files map[string][]byte
-	// Failed are those that could not be had.
+	// Failed has the errors of the failed queries.
 	Failed map[string]error
 }
 
-// ErrNothing says that a server holds nothing of the pods.
+// ErrNothing is returned if a server has no data for the pods.
 var ErrNothing = errors.New("it has no data for these pods in that time range")
 
-// Read asks a server for all that it has of the subjects. The error says that it has nothing to tell.
+// Read queries all metrics of the subjects. It fails only if there is no usable response.
 func Read(ctx context.Context, server Server, ask Ask) (Answers, error) {
 	index := prometheus.Index{Server: server.Name, Window: ask.Window, Unasked: ask.Unasked}
 	for i, subject := range ask.Subjects {
-		there, err := findSeries(ctx, server, ask, subject)
+		series, err := findSeries(ctx, server, ask, subject)
 		metrics := ask.Metrics
 		if subject.Peers {
-			if err != nil || there.pods > mostPeers {
-				continue // the pods that are asked about are told without them
+			if err != nil || series.pods > maxPeers {
+				continue // peers are optional
 			}
 			metrics = prometheus.PeerMetrics()
 		}
@@ -108,15 +108,15 @@ func Read(ctx context.Context, server Server, ask Ask) (Answers, error) {
 			return Answers{}, err
 		}
 		if !subject.Peers {
-			index.Warning = cmp.Or(index.Warning, there.warning)
+			index.Warning = cmp.Or(index.Warning, series.warning)
 		}
-		subject.Match = append(slices.Clone(subject.Match), there.match...)
+		subject.Match = append(slices.Clone(subject.Match), series.match...)
 		prefix := ""
 		if i > 0 {
 			prefix = strconv.Itoa(i) + "-"
 		}
 		for _, m := range metrics {
-			if labels, ok := there.labels[m.Name]; ok {
+			if labels, ok := series.labels[m.Name]; ok {
 				index.Queries = append(index.Queries, m.Queries(subject, labels, ask.Window, prefix)...)
 			}
 		}
@@ -143,11 +143,11 @@ func queryAll(ctx context.Context, server Server, queries []prometheus.Query) An
 	out := Answers{Files: map[string][]byte{}, Failed: map[string]error{}}
 	var mu sync.Mutex
 	var all sync.WaitGroup
-	places := make(chan struct{}, parallel)
+	slots := make(chan struct{}, parallel)
 	for _, q := range queries {
 		all.Go(func() {
-			places <- struct{}{}
-			defer func() { <-places }()
+			slots <- struct{}{}
+			defer func() { <-slots }()
 			data, err := query(ctx, server, q)
 			mu.Lock()
 			defer mu.Unlock()
@@ -162,8 +162,8 @@ func queryAll(ctx context.Context, server Server, queries []prometheus.Query) An
 	return out
 }
 
-// answered is how a Prometheus begins an answer.
-var answered = []byte(`{"status":"success","data":{"resultType":"matrix",`)
+// successPrefix is how a successful response begins.
+var successPrefix = []byte(`{"status":"success","data":{"resultType":"matrix",`)
 
 func query(ctx context.Context, server Server, q prometheus.Query) ([]byte, error) {
 	start, end := q.Range()
@@ -171,10 +171,10 @@ func query(ctx context.Context, server Server, q prometheus.Query) ([]byte, erro
 		"query": {q.Query}, "start": {seconds(start)}, "end": {seconds(end)}, "step": {strconv.Itoa(q.StepSeconds)},
 	})
 	if err != nil {
-		return nil, explained(err)
+		return nil, withHint(err)
 	}
-	if bytes.HasPrefix(data, answered) && bytes.HasSuffix(bytes.TrimSpace(data), []byte("}")) {
-		return data, nil // it is read later, and once is work enough
+	if bytes.HasPrefix(data, successPrefix) && bytes.HasSuffix(bytes.TrimSpace(data), []byte("}")) {
+		return data, nil // it is parsed later
 	}
 	if _, err := prometheus.ParseAnswer(data); err != nil {
 		return nil, err
@@ -184,8 +184,8 @@ func query(ctx context.Context, server Server, q prometheus.Query) ([]byte, erro
 
 func seconds(t time.Time) string { return strconv.FormatInt(t.Unix(), 10) }
 
-// explained says what can be done about an answer that is none.
-func explained(err error) error {
+// withHint adds a hint to an HTTP error.
+func withHint(err error) error {
 	var status *StatusError
 	if !errors.As(err, &status) {
 		return err
@@ -210,7 +210,7 @@ func explained(err error) error {
 // there, and may be too low.
 func Sum(ctx context.Context, server Server, ask Ask, to prometheus.Totals) error {
 	ask.Metrics = prometheus.TotalMetrics()
-	told := false
+	hasData := false
 	var partial *prometheus.PartialError
 	for _, day := range ask.Days() {
 		ask.Window = day
@@ -231,7 +231,7 @@ func Sum(ctx context.Context, server Server, ask Ask, to prometheus.Totals) erro
 			return err
 		}
 		to.Add(h)
-		told = true
+		hasData = true
 	}
 	if partial != nil {
 		for _, total := range to {
@@ -239,7 +239,7 @@ func Sum(ctx context.Context, server Server, ask Ask, to prometheus.Totals) erro
 		}
 		return &prometheus.PartialError{Warning: partial.Warning}
 	}
-	if !told {
+	if !hasData {
 		return ErrNothing
 	}
 	return nil

@@ -10,14 +10,14 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// chart is a kind of server by the labels that its usual installations give its service.
+// chart identifies a kind of server by the labels of its Service.
 type chart struct {
 	labels map[string]string
 	// path is where its API begins.
 	path string
 }
 
-// charts in the order of asking: a Prometheus of the cluster itself knows its pods best, and one that gathers several comes after it.
+// charts are in order of preference: the cluster's own Prometheus comes before servers that aggregate several.
 var charts = []chart{
 	{labels: map[string]string{"operated-prometheus": "true"}},
 	{labels: map[string]string{"app": "kube-prometheus-stack-prometheus"}},
@@ -66,7 +66,7 @@ func Selectors() []string {
 	return out
 }
 
-// Service is one that looks like a server of the past.
+// Service is a Service that looks like a Prometheus-compatible server.
 type Service struct {
 	types.NamespacedName
 	Port corev1.ServicePort
@@ -86,7 +86,8 @@ func (s Service) OpenShift() bool {
 
 // TLS reports whether its port serves HTTPS.
 func (s Service) TLS() bool {
-	return strings.Contains(s.Port.Name, "https") || s.Port.Port == 443 || s.OpenShift() && s.Port.Port == 9091
+	openShiftWebPort := s.OpenShift() && s.Port.Port == 9091
+	return strings.Contains(s.Port.Name, "https") || s.Port.Port == 443 || openShiftWebPort
 }
 
 // Proxied is its path through the API server.
@@ -98,10 +99,10 @@ func (s Service) Proxied() string {
 	return "/api/v1/namespaces/" + s.Namespace + "/services/" + name + "/proxy" + s.Path
 }
 
-// ports are what the port of the API is called, or its number.
+// ports are the usual names and numbers of the API port, in order of preference.
 var ports = []string{"http-web", "web", "http-query", "query", "http", "http-metrics", "https", "9090", "9091", "10902", "8429", "8428", "8481", "80", "8080"}
 
-// Find are the services that look like one, the best first.
+// Find returns the Services that look like such a server, the best first.
 func Find(services []corev1.Service) []Service {
 	type ranked struct {
 		Service
@@ -118,7 +119,7 @@ func Find(services []corev1.Service) []Service {
 			return true
 		})
 		port, ok := apiPort(s.Spec.Ports)
-		if rank < 0 || !ok || isOther(s) {
+		if rank < 0 || !ok || isOtherComponent(s) {
 			continue
 		}
 		all = append(all, ranked{Service{types.NamespacedName{Namespace: s.Namespace, Name: s.Name}, port, charts[rank].path, s.Spec.Selector}, rank})
@@ -131,8 +132,8 @@ func Find(services []corev1.Service) []Service {
 	return out
 }
 
-// isOther says of services that share the labels of a chart that they are another part of it.
-func isOther(s corev1.Service) bool {
+// isOtherComponent reports whether a Service belongs to another component of the same chart.
+func isOtherComponent(s corev1.Service) bool {
 	for _, part := range []string{"alertmanager", "node-exporter", "kube-state-metrics", "pushgateway", "operator", "adapter", "sidecar", "storegateway", "compactor", "kubelet"} {
 		if strings.HasSuffix(s.Name, part) || s.Labels["app.kubernetes.io/component"] == part || s.Labels["component"] == part {
 			return true

@@ -27,7 +27,7 @@ type Credentials struct {
 // AtURL is the server at an address, with the path that its API has there.
 func AtURL(address string, with Credentials) (Server, error) {
 	base, err := url.Parse(address)
-	if err != nil || base.Scheme != "http" && base.Scheme != "https" || base.Host == "" {
+	if err != nil || !isHTTPURL(base) {
 		return Server{}, errors.New("is not a URL such as https://prometheus.example.org")
 	}
 	header := with.Header.Clone()
@@ -67,7 +67,7 @@ func AtURL(address string, with Credentials) (Server, error) {
 	}
 	client := &http.Client{
 		Transport: transport,
-		// What answers elsewhere is not who the credentials are for.
+		// A redirect must not receive the credentials.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 	parameters := base.RawQuery // such as VictoriaMetrics' extra_label
@@ -86,6 +86,8 @@ func AtURL(address string, with Credentials) (Server, error) {
 	}), nil
 }
 
+func isHTTPURL(u *url.URL) bool { return (u.Scheme == "http" || u.Scheme == "https") && u.Host != "" }
+
 // Through is the server whose API begins at root for a client. Prepare adds what each request needs; nil is nothing.
 func Through(client *http.Client, name, root string, prepare func(*http.Request)) Server {
 	return Server{Name: name, Get: func(ctx context.Context, path string, query url.Values) ([]byte, error) {
@@ -102,7 +104,7 @@ func Through(client *http.Client, name, root string, prepare func(*http.Request)
 			}
 			return answer(client, req)
 		}
-		// As a form, for a query can be longer than an address may be. What lets nobody write may take a form for that.
+		// POST first, because a query can exceed the length of a URL. Read-only proxies may reject it.
 		data, err := ask(http.MethodPost, root+path, query.Encode())
 		var status *StatusError
 		if errors.As(err, &status) && (status.Code == http.StatusMethodNotAllowed || status.Code == http.StatusNotImplemented) {
@@ -138,7 +140,7 @@ func answer(client *http.Client, req *http.Request) ([]byte, error) {
 	data, err := io.ReadAll(io.LimitReader(resp.Body, snapshot.MaxFileBytes+1))
 	switch {
 	case resp.StatusCode < 200 || resp.StatusCode > 299:
-		return nil, &StatusError{resp.StatusCode, said(data)}
+		return nil, &StatusError{resp.StatusCode, errorText(data)}
 	case err != nil:
 		return nil, err
 	case len(data) > snapshot.MaxFileBytes:
@@ -147,10 +149,10 @@ func answer(client *http.Client, req *http.Request) ([]byte, error) {
 	return data, nil
 }
 
-// said is what an error's body says, whole where it is Prometheus' JSON.
-func said(data []byte) string {
-	const most = 2000
-	text := strings.TrimSpace(string(data[:min(len(data), most)]))
+// errorText returns the message in an error response: all of Prometheus' JSON, or else the first line.
+func errorText(data []byte) string {
+	const maxBytes = 2000
+	text := strings.TrimSpace(string(data[:min(len(data), maxBytes)]))
 	if strings.HasPrefix(text, "{") {
 		return text
 	}

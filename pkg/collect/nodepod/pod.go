@@ -170,7 +170,7 @@ func Pod(o Options, r Run) *corev1.Pod {
 		Command:         []string{"sleep", strconv.FormatInt(life, 10)},
 		// Where there is room the requests equal the limits: Guaranteed, so that it is not
 		// the first victim of a node without memory.
-		Resources: corev1.ResourceRequirements{Requests: requests(o, r), Limits: usual()},
+		Resources: corev1.ResourceRequirements{Requests: requests(o, r), Limits: defaultResources()},
 		SecurityContext: &corev1.SecurityContext{
 			ReadOnlyRootFilesystem:   ptr.To(true),
 			AllowPrivilegeEscalation: ptr.To(false),

@@ -9,37 +9,32 @@ import (
 	podresource "k8s.io/component-helpers/resource"
 )
 
-// usual is what a node pod asks for where there is room, and its limit everywhere.
-// Not a whole CPU: that would be pinned.
-func usual() corev1.ResourceList {
+// defaultResources is a debug pod's limits, and its requests on a node with free capacity. Less than one CPU, so that it gets no exclusive CPU.
+func defaultResources() corev1.ResourceList {
 	return corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("200m"), corev1.ResourceMemory: resource.MustParse("64Mi")}
 }
 
-// nothing is said rather than left out: the API server copies limits into requests
-// that are missing, and a LimitRange fills in its defaults.
-func nothing() corev1.ResourceList {
+// zeroRequests has explicit zeros: the API server copies limits into missing requests, and a LimitRange fills in its defaults.
+func zeroRequests() corev1.ResourceList {
 	return corev1.ResourceList{corev1.ResourceCPU: resource.Quantity{}, corev1.ResourceMemory: resource.Quantity{}, corev1.ResourceEphemeralStorage: resource.Quantity{}}
 }
 
-// requests are those of a node pod. One that asks for nothing takes no room from
-// others, and is the first that a node without memory kills: that harms nobody. A
-// critical pod never asks: see [Critical].
+// requests are those of a debug pod. With zero requests it displaces no pod, and is the first to be OOM-killed. A critical pod always has
+// zero requests: see [Critical].
 func requests(o Options, r Run) corev1.ResourceList {
 	if r.AsksNothing || Critical(o.PriorityClass) {
-		return nothing()
+		return zeroRequests()
 	}
-	return usual()
+	return defaultResources()
 }
 
-// Critical says whether the kubelet makes room for pods of a priority class by
-// evicting others. These two are all that there can be: the API server lets no other
-// class have a value of 2,000,000,000 or more.
+// Critical reports whether the kubelet evicts other pods to admit one of this priority class. There are only these two: the API server
+// allows no other class a value of 2,000,000,000 or more.
 func Critical(class string) bool {
 	return class == "system-node-critical" || class == "system-cluster-critical"
 }
 
-// Room is what a node has left for another pod, counted as its kubelet does when it
-// admits one. Nil is that of a node of which this is not known.
+// Room is a node's free capacity, counted as in kubelet admission. Nil means unknown.
 type Room struct {
 	allocatable corev1.ResourceList
 	taken       map[corev1.ResourceName]int64
@@ -51,7 +46,7 @@ func NewRoom(node *corev1.Node) *Room {
 	return &Room{allocatable: node.Status.Allocatable, taken: map[corev1.ResourceName]int64{}}
 }
 
-// Take takes the room of a pod on the node, whoever made it, unless it has finished.
+// Take subtracts a pod's requests, unless the pod has terminated.
 func (r *Room) Take(pod *corev1.Pod) {
 	if pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed {
 		return
@@ -72,26 +67,26 @@ func amount(name corev1.ResourceName, q resource.Quantity) int64 {
 	return q.Value()
 }
 
-// Full says whether the node has its maximum of pods, so that no other starts.
+// Full reports whether the node is at its pod limit.
 func (r *Room) Full() bool {
 	if r == nil {
 		return false
 	}
-	most, known := r.allocatable[corev1.ResourcePods]
-	return known && r.pods >= most.Value()
+	podLimit, known := r.allocatable[corev1.ResourcePods]
+	return known && r.pods >= podLimit.Value()
 }
 
-// Maximum is that of pods, as a message has it.
+// Maximum describes the pod limit for a message.
 func (r *Room) Maximum() string {
 	if r != nil {
-		if most, known := r.allocatable[corev1.ResourcePods]; known {
-			return fmt.Sprintf("its maximum number of pods (%d)", most.Value())
+		if podLimit, known := r.allocatable[corev1.ResourcePods]; known {
+			return fmt.Sprintf("its maximum number of pods (%d)", podLimit.Value())
 		}
 	}
 	return "its maximum number of pods"
 }
 
-// Fits says whether there is room for what a node pod usually asks for.
+// Fits reports whether a debug pod's default requests fit.
 func (r *Room) Fits() bool { return len(r.lacks()) == 0 }
 
 func (r *Room) lacks() []string {
@@ -101,7 +96,7 @@ func (r *Room) lacks() []string {
 	var lacks []string
 	for _, name := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory} {
 		all, known := r.allocatable[name]
-		if left := amount(name, all) - r.taken[name]; known && left < amount(name, usual()[name]) {
+		if left := amount(name, all) - r.taken[name]; known && left < amount(name, defaultResources()[name]) {
 			lacks = append(lacks, fmt.Sprintf("%s of %s %s", shown(name, max(left, 0)), shown(name, amount(name, all)), name))
 		}
 	}
@@ -115,20 +110,20 @@ func shown(name corev1.ResourceName, n int64) string {
 	return resource.NewQuantity(n, resource.BinarySI).String()
 }
 
-// Left tells of what there is too little for a node pod; "" if it fits.
+// Left describes the resources that are insufficient for a debug pod, or is "" if it fits.
 func (r *Room) Left() string { return strings.Join(r.lacks(), " and ") }
 
-// Unadmitted says of what a kubelet had too little when it refused a pod; "" for a
-// pod that it did not refuse for that.
+// Unadmitted returns the resource for lack of which the kubelet rejected a pod, or "".
 func Unadmitted(pod *corev1.Pod) corev1.ResourceName {
-	if pod.Status.Phase != corev1.PodFailed || len(pod.Status.ContainerStatuses) > 0 && pod.Status.ContainerStatuses[0].State.Terminated != nil {
+	wasStarted := len(pod.Status.ContainerStatuses) > 0 && pod.Status.ContainerStatuses[0].State.Terminated != nil
+	if pod.Status.Phase != corev1.PodFailed || wasStarted {
 		return ""
 	}
 	reason := pod.Status.Reason
 	switch name, ok := strings.CutPrefix(reason, "OutOf"); {
 	case ok:
 		return corev1.ResourceName(name)
-	// Of a pod that is Guaranteed the Memory Manager wants the memory of one NUMA node.
+	// The Memory Manager needs a Guaranteed pod's memory on one NUMA node.
 	case reason == "TopologyAffinityError", reason == "UnexpectedAdmissionError" && strings.Contains(pod.Status.Message, "[memorymanager]"):
 		return corev1.ResourceMemory
 	}

@@ -12,8 +12,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// Via names pods that are there and see the files of their nodes, so that none is
-// made: a DaemonSet's, or a single one. The zero value names none.
+// Via names existing pods that mount their node's files, so that no debug pod is needed: those of a DaemonSet, or a single pod. The zero
+// value names none.
 type Via struct {
 	DaemonSet bool
 	Namespace string // "" for any
@@ -60,13 +60,14 @@ func viaOf(pod *corev1.Pod) Via {
 	return Via{false, pod.Namespace, pod.Name}
 }
 
-// Names says whether a pod is one of those.
+// Names reports whether v selects the pod.
 func (v Via) Names(pod *corev1.Pod) bool {
 	of := viaOf(pod)
 	if !v.DaemonSet {
 		of = Via{false, pod.Namespace, pod.Name}
 	}
-	return of.Name == v.Name && of.DaemonSet == v.DaemonSet && (v.Namespace == "" || v.Namespace == pod.Namespace)
+	inNamespace := v.Namespace == "" || v.Namespace == pod.Namespace
+	return inNamespace && of.Name == v.Name && of.DaemonSet == v.DaemonSet
 }
 
 // A View is a container that sees the files of its node below a folder.
@@ -79,8 +80,7 @@ type View struct {
 // needed is what a view has to show at least.
 var needed = []string{"/proc", "/sys/fs/cgroup"}
 
-// Views are those containers of a pod, the ones that see the most first. Whether they have
-// a shell does not show.
+// Views returns a pod's containers that mount the node's files, those with the most paths first. They may lack a shell.
 func Views(spec *corev1.PodSpec) []View {
 	hostPaths := map[string]string{}
 	for _, v := range spec.Volumes {
@@ -119,13 +119,14 @@ func Views(spec *corev1.PodSpec) []View {
 	return views
 }
 
-// shows says whether a path of the node is what a container has at that path below root.
+// shows reports whether a container has the node's file at the same path below root.
 func shows(mounts []corev1.VolumeMount, hostPaths map[string]string, root, file string) bool {
 	at, shown := "", ""
 	for _, m := range mounts {
 		folder := path.Clean(m.MountPath)
 		below, ok := strings.CutPrefix(root+file, strings.TrimSuffix(folder, "/"))
-		if !ok || below != "" && below[0] != '/' || len(folder) < len(at) {
+		inMount := ok && (below == "" || below[0] == '/')
+		if !inMount || len(folder) < len(at) { // the deepest mount wins
 			continue
 		}
 		at, shown = folder, ""
@@ -154,15 +155,14 @@ func (a *Agents) Add(pod *corev1.Pod) {
 	}
 }
 
-// Flags tells how to name the best of them: DaemonSets, which other nodes have
-// too, before single pods.
+// Flags returns the --via flags of the best agents. DaemonSets come first, because they also run on other nodes.
 func (a Agents) Flags() string {
-	const most = 3
+	const maxFlags = 3
 	slices.SortFunc(a, func(a, b agent) int {
 		return cmp.Or(compareTrue(a.via.DaemonSet, b.via.DaemonSet), cmp.Compare(b.sees, a.sees), strings.Compare(a.via.String(), b.via.String()))
 	})
 	var flags []string
-	for _, agent := range a[:min(len(a), most)] {
+	for _, agent := range a[:min(len(a), maxFlags)] {
 		flags = append(flags, "--via="+agent.via.String())
 	}
 	return strings.Join(flags, " or ")

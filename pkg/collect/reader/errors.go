@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// blame takes the messages of the tools that could not read a file.
+// blame attributes the tools' error messages to the files that they could not read.
 func (s *stream) blame(text string) {
 	lines := strings.Split(strings.TrimRight(text, "\n"), "\n")
 	switch {
@@ -52,12 +52,11 @@ func (s *stream) about(line string) (file, message string) {
 	return file, message
 }
 
-// failed notes what could not be read. A file that vanished while it was read is as good
-// as one that never was.
+// failed records a read error. A file that vanished while it was read counts as nonexistent.
 func (s *stream) failed(file, message string) {
 	i, opened := s.places[file]
-	gone := slices.Contains([]string{"No such file or directory", "No such device", "No such process"}, message) ||
-		message == "Input/output error" && opened && !s.stands(file, i) // what busybox says instead
+	goneInBusybox := message == "Input/output error" && opened && !s.cgroupSurvived(file, i)
+	gone := goneInBusybox || slices.Contains([]string{"No such file or directory", "No such device", "No such process"}, message)
 	if opened && i >= 0 {
 		(*s.files())[i].Path = "" // it was opened, and is not empty
 		s.places[file] = -1
@@ -67,9 +66,8 @@ func (s *stream) failed(file, message string) {
 	}
 }
 
-// stands says whether a cgroup outlasted the reading of its file at i: more of it was
-// read after that.
-func (s *stream) stands(file string, i int) bool {
+// cgroupSurvived reports whether a cgroup still existed after its file at i was read: a later file of it has data.
+func (s *stream) cgroupSurvived(file string, i int) bool {
 	folder := path.Dir(file)
 	for _, f := range (*s.files())[max(i, 0):] {
 		if len(f.Data) > 0 && path.Dir(f.Path) == folder {

@@ -117,8 +117,7 @@ var lists = map[Scope]names{
 	},
 }
 
-// Beside are the names of all that is read of the cgroups of other pods than those of
-// [Options.Pods]; nil where that is all that is read of any.
+// Beside returns the files that are read in the cgroups of pods other than [Options.Pods], or nil if the scope reads all pods alike.
 func (s Scope) Beside() []string {
 	if s == Pods || s == Node {
 		return lists[s].beside
@@ -147,7 +146,7 @@ func (o Options) names() names {
 	if o.KubeletDir == "" || o.KubeletDir == kubeletdir.Usual {
 		return n
 	}
-	there := func(files []string) []string {
+	inKubeletRoot := func(files []string) []string {
 		files = slices.Clone(files)
 		for i, file := range files {
 			if name, ok := strings.CutPrefix("/"+file, kubeletdir.Usual+"/"); ok {
@@ -156,18 +155,22 @@ func (o Options) names() names {
 		}
 		return files
 	}
-	n.changing, n.once = there(n.changing), there(n.once)
+	n.changing, n.once = inKubeletRoot(n.changing), inKubeletRoot(n.once)
 	return n
 }
 
-// Reads says whether any report looks at a file of a node, wherever its kubelet keeps its own.
+// Reads reports whether any report uses a file of a node, with any kubelet root directory.
 func Reads(file string) bool {
 	all := Options{Scope: Whole, Devices: true}.names()
 	all.programs = lists[Whole].programs
-	return all.reads(file) || strings.HasSuffix(file, "/kubelet/"+path.Base(file)) && lists[Whole].reads("var/lib/kubelet/"+path.Base(file))
+	if all.reads(file) {
+		return true
+	}
+	inKubeletDir := strings.HasSuffix(file, "/kubelet/"+path.Base(file))
+	return inKubeletDir && lists[Whole].reads("var/lib/kubelet/"+path.Base(file))
 }
 
-// reads says whether a file is one of these.
+// reads reports whether a file matches one of the names.
 func (n names) reads(file string) bool {
 	folder, base := path.Split(file)
 	switch {
@@ -176,7 +179,8 @@ func (n names) reads(file string) bool {
 	case isProcess(folder) && matchAny(n.process, base):
 		return true
 	}
-	return file == n.checkpoint || matchAny(n.changing, file) || matchAny(n.once, file) || matchAny(n.programs, file)
+	ofNode := file == n.checkpoint || matchAny(n.changing, file) || matchAny(n.once, file)
+	return ofNode || matchAny(n.programs, file)
 }
 
 func matchAny(patterns []string, name string) bool {
@@ -186,7 +190,7 @@ func matchAny(patterns []string, name string) bool {
 	})
 }
 
-// isProcess says whether a folder is proc/PID/.
+// isProcess reports whether a folder is proc/PID/.
 func isProcess(folder string) bool {
 	pid, ok := strings.CutPrefix(folder, "proc/")
 	return ok && len(pid) > 1 && strings.Trim(pid, "0123456789") == "/"

@@ -50,11 +50,20 @@ func (f Flag) with(value string) (Flag, bool) {
 	digits := strings.TrimRight(value, "kKmMgGtTibB")
 	n, err := strconv.ParseFloat(digits, 64)
 	suffix := value[len(digits):]
-	if f.Suffixes != nil && (strings.Contains(digits, ".") || suffix != "" && !slices.Contains(f.Suffixes, suffix)) {
+	if !f.acceptsSize(digits, suffix) {
 		return f, false
 	}
 	suffix = strings.ToLower(suffix)
-	return f.scaled(n, suffix), err == nil && (f.Unit > 0 || suffix == "" && n < 1e6)
+	plausibleCount := suffix == "" && n < 1e6
+	return f.scaled(n, suffix), err == nil && (f.Unit > 0 || plausibleCount)
+}
+
+// acceptsSize reports whether the program parses a number and suffix. One with a list of Suffixes takes only integers.
+func (f Flag) acceptsSize(digits, suffix string) bool {
+	if f.Suffixes == nil {
+		return true
+	}
+	return !strings.Contains(digits, ".") && (suffix == "" || slices.Contains(f.Suffixes, suffix))
 }
 
 func (f Flag) scaled(n float64, suffix string) Flag {
@@ -185,8 +194,10 @@ func parse(words []word, positions map[Name]*position) Command {
 			at.advance(w, isFlag || isProgram)
 			c.HasMain = c.HasMain || at.pastMain
 		}
-		switch at := positions[f.Runtime]; {
-		case isFlag && at != nil && at.pastMain && f.Form != Variable:
+		at := positions[f.Runtime]
+		afterMain := at != nil && at.pastMain
+		switch {
+		case isFlag && afterMain && f.Form != Variable:
 			c.Ignored = append(c.Ignored, f)
 		case isFlag:
 			c.Flags = append(c.Flags, f)

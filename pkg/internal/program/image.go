@@ -33,9 +33,10 @@ func (r Runtime) resembles(name string) bool {
 	return slices.ContainsFunc(r.Images, func(word string) bool {
 		word, anywhere := strings.CutPrefix(word, "*")
 		before, after, found := strings.Cut(name, word)
-		starts := before == "" || anywhere && strings.ContainsAny(before[len(before)-1:], "-_")
+		starts := before == "" || (anywhere && strings.ContainsAny(before[len(before)-1:], "-_"))
 		ends := after == "" || strings.ContainsAny(after[:1], "-_0123456789")
-		return found && starts && ends && !accessory().MatchString(before+after)
+		isWholeWord := found && starts && ends
+		return isWholeWord && !accessory().MatchString(before+after)
 	})
 }
 
@@ -58,8 +59,11 @@ func (r Runtime) Predates(image, version string) bool {
 	for i := range min(len(have), len(want)) {
 		a, errHave := strconv.Atoi(have[i])
 		b, errWant := strconv.Atoi(want[i])
-		if errHave != nil || errWant != nil || a != b {
-			return errHave == nil && errWant == nil && a < b && r.HasImage(image)
+		if errHave != nil || errWant != nil {
+			return false
+		}
+		if a != b {
+			return a < b && r.HasImage(image)
 		}
 	}
 	return false
@@ -81,7 +85,7 @@ func JVMSeesNoLimit(image string, cgroupV2 bool) bool {
 	}
 	if m := jvmUpdate.FindStringSubmatch(image); m != nil {
 		update, _ := strconv.Atoi(m[1])
-		return update < 191 || cgroupV2 && update < 372
+		return update < 191 || (cgroupV2 && update < 372)
 	}
 	if m := jvmEleven.FindStringSubmatch(image); m != nil {
 		update, _ := strconv.Atoi(m[1])

@@ -161,7 +161,8 @@ func ParseLog(data []byte) (Log, error) {
 		m := file.Matches[at]
 		m.First, m.Last = plausible(m.First), plausible(m.Last)
 		for name, n := range m.Numbers {
-			if name == "" || patterns()[i]().SubexpIndex(name) < 0 || n < 0 || n >= 1e16 {
+			isGroup := name != "" && patterns()[i]().SubexpIndex(name) >= 0
+			if !isGroup || n < 0 || n >= 1e16 {
 				delete(m.Numbers, name)
 			}
 		}

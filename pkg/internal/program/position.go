@@ -80,7 +80,6 @@ func (p *position) advance(w word, kept bool) {
 
 // mayBeMain is false for options, @argfiles, and variables that may expand to options.
 func mayBeMain(text string) bool {
-	c := text[0]
-	plain := c == '.' || c == '/' || c == '_' || '0' <= c && c <= '9' || 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z'
-	return plain && text != Omitted && !strings.Contains(text, "=")
+	const pathStart = "./_0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+	return strings.IndexByte(pathStart, text[0]) >= 0 && text != Omitted && !strings.Contains(text, "=")
 }

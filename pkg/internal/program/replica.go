@@ -9,14 +9,21 @@ import (
 
 // StandsIn reports whether replica is running a container of pod from the same template, so that its command line is the same.
 func StandsIn(replica, pod *corev1.Pod, container string) bool {
-	a, b := metav1.GetControllerOfNoCopy(replica), metav1.GetControllerOfNoCopy(pod)
 	const revision = "controller-revision-hash"
-	if a == nil || b == nil || a.Kind != b.Kind || a.Name != b.Name || replica.Namespace != pod.Namespace || replica.Name == pod.Name || replica.Labels[revision] != pod.Labels[revision] {
+	if replica.Name == pod.Name || !sameController(replica, pod) || replica.Labels[revision] != pod.Labels[revision] {
 		return false
 	}
 	return slices.ContainsFunc(slices.Concat(replica.Status.InitContainerStatuses, replica.Status.ContainerStatuses), func(s corev1.ContainerStatus) bool {
 		return s.Name == container && s.State.Running != nil
 	})
+}
+
+func sameController(a, b *corev1.Pod) bool {
+	ofA, ofB := metav1.GetControllerOfNoCopy(a), metav1.GetControllerOfNoCopy(b)
+	if ofA == nil || ofB == nil {
+		return false
+	}
+	return a.Namespace == b.Namespace && ofA.Kind == ofB.Kind && ofA.Name == ofB.Name
 }
 
 // ContainerFolder is where a node's files in a bundle have what was read inside a container.

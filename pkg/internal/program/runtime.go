@@ -247,7 +247,11 @@ func (r Runtime) AsArgument(s Setting, value string) string {
 
 // InFileOnly reports whether a setting cannot be passed as an argument.
 func (r Runtime) InFileOnly(s Setting) bool {
-	return s.Form != Variable && (r.File.Only || r.File.Name != "" && s.Form == Key && r.Argument == "" && !strings.HasPrefix(s.Name, "-"))
+	if s.Form == Variable {
+		return false
+	}
+	hasNoArgumentForm := s.Form == Key && r.Argument == "" && !strings.HasPrefix(s.Name, "-")
+	return r.File.Only || (r.File.Name != "" && hasNoArgumentForm)
 }
 
 // FileKey is a setting's name in a configuration file.

@@ -128,12 +128,20 @@ func OfProcess(name string) (runtime Name, program string, ok bool) {
 func SettingOf(program string, role Role) (Setting, bool) {
 	for _, r := range Runtimes() {
 		for _, s := range r.Settings {
-			if s.Role == role && (slices.Contains(s.Programs, program) || len(s.Programs) == 0 && r.Name != "" && slices.Contains(r.Programs, program)) {
+			if s.Role == role && r.applies(s, program) {
 				return s, true
 			}
 		}
 	}
 	return Setting{}, false
+}
+
+// applies reports whether one of the row's settings applies to a program: to those that it lists, or else to all of the row.
+func (r Runtime) applies(s Setting, program string) bool {
+	if len(s.Programs) > 0 {
+		return slices.Contains(s.Programs, program)
+	}
+	return r.Name != "" && slices.Contains(r.Programs, program)
 }
 
 // Named returns the first setting of that name.

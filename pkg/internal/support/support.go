@@ -60,7 +60,8 @@ func (f Feature) Of() Autoscaler { return f.row().of }
 // Has reports whether the version of the feature's autoscaler has it.
 func (v Version) Has(f Feature) bool {
 	r := f.row()
-	return r.of != "" && r.since.reached(v) && (r.until.minor == 0 || !r.until.reached(v))
+	removed := r.until.minor != 0 && r.until.reached(v)
+	return r.of != "" && r.since.reached(v) && !removed
 }
 
 // Provider runs an autoscaler outside the cluster. The zero value stands for one that runs in the cluster.
@@ -100,14 +101,23 @@ type Signs struct {
 // ProviderOf recognizes who runs an autoscaler that has no pod in the cluster.
 func ProviderOf(of Autoscaler, s Signs) (Provider, bool) {
 	for _, p := range providers {
-		key, want, exact := strings.Cut(p.label, "=")
-		ofNode := strings.HasPrefix(s.ProviderID, p.providerID) && s.Labels[key] != "" && (!exact || s.Labels[key] == want)
-		ofPool := p.nodeClassGroup != "" && s.NodeClassGroup == p.nodeClassGroup
-		if p.of == of && (ofNode || ofPool) && (p.scheduler == "" || s.Schedulers[p.scheduler]) {
+		if p.of == of && p.matches(s) {
 			return p, true
 		}
 	}
 	return Provider{}, false
+}
+
+func (p Provider) matches(s Signs) bool {
+	if p.scheduler != "" && !s.Schedulers[p.scheduler] {
+		return false
+	}
+	if p.nodeClassGroup != "" && s.NodeClassGroup == p.nodeClassGroup {
+		return true
+	}
+	key, want, exact := strings.Cut(p.label, "=")
+	hasLabel := s.Labels[key] != "" && (!exact || s.Labels[key] == want)
+	return hasLabel && strings.HasPrefix(s.ProviderID, p.providerID)
 }
 
 // Hosted reports whether a cloud provider runs the autoscaler.
