@@ -13,17 +13,17 @@ import (
 // --legacy-node-repair, which brings the controller of before back.
 var RepairMethod = Method{"Repair", karpenter.Unhealthy, Repairing, (*Cluster).repairFilter}
 
-// RepairPlan is what the policies ask for a node together.
+// RepairPlan combines the repair policies that match a node.
 type RepairPlan struct {
-	Repair // the one that comes first
+	Repair // the earliest
 	// Reboot: no policy that has waited long enough asks for a replacement.
 	Reboot bool
-	// Drain is how long its pods have at most; nil: there is no end to it.
+	// Drain is the time limit for the drain; nil means none.
 	Drain *time.Duration
 }
 
-// RepairPlanOf is what becomes of a node at now, or where nothing has lasted long enough yet, at the first moment at which something
-// has. A condition counts from when the node was made, or from the end of its last reboot, if it is older.
+// RepairPlanOf returns a node's repair at now or, if no toleration has elapsed yet, when the first one does. A condition counts at the
+// earliest from the node's creation or the end of its last reboot.
 func (c *Cluster) RepairPlanOf(n *Node, now time.Time) (plan RepairPlan, ok bool) {
 	if n.Node == nil || n.NodeClaim == nil {
 		return plan, false
@@ -54,14 +54,14 @@ func (c *Cluster) RepairPlanOf(n *Node, now time.Time) (plan RepairPlan, ok bool
 }
 
 func shorter(a, b *time.Duration) *time.Duration {
-	if a == nil || b != nil && *b < *a {
+	if a == nil || (b != nil && *b < *a) {
 		return b
 	}
 	return a
 }
 
-// repairsDespite reports whether repair passes a check of the node over that stops every other method. A node that never became ready
-// is repaired even while pods wait for it.
+// repairsDespite reports whether repair ignores a check that blocks every other method. A node that never became ready is repaired even
+// while pods are nominated to it.
 func repairsDespite(n *Node, check Check) bool {
 	fresh := n.Node != nil && n.Registered() && !n.Initialized()
 	switch check {

@@ -16,7 +16,7 @@ var (
 	countIn    = regexp.MustCompile(`(\w+)=(\d{1,15})`)
 )
 
-// parsePlain reads such a text: aspects of the whole cluster, then a block for each node group. Lines that it does not know are passed over.
+// parsePlain parses that format: the conditions of the whole cluster, then a block for each node group. It skips unknown lines.
 func parsePlain(text string) Status {
 	s := Status{Running: "Running"}
 	head, rest, _ := strings.Cut(strings.TrimPrefix(text, plainStart), "\n")
@@ -49,7 +49,7 @@ func parsePlain(text string) Status {
 	return s
 }
 
-// aspect is one of the last group, or of the cluster before the first. What its line counts goes to the health.
+// aspect returns a condition of the last node group, or of the cluster before the first group. The counts of a Health line are stored too.
 func (s *Status) aspect(kind string, counts map[string]int64) *Condition {
 	health, up, down := &s.Health, &s.ScaleUp, &s.ScaleDown
 	if len(s.Groups) > 0 {
@@ -76,7 +76,7 @@ func plainInstant(text string) time.Time {
 	return instant(text)
 }
 
-// described takes the status out of what `kubectl describe configmap` prints.
+// described extracts the status from the output of `kubectl describe configmap`.
 func described(text []byte) (status []byte, namespace string) {
 	if !bytes.HasPrefix(text, []byte("Name:")) {
 		return text, ""

@@ -58,8 +58,8 @@ func (v Version) RemovesAtThreshold() bool { return v.has(support.RemovesAtThres
 // HasSafeLocalVolumes reports whether the version reads the annotation [SafeLocalVolumes].
 func (v Version) HasSafeLocalVolumes() bool { return v.has(support.SafeLocalVolumes) }
 
-// Emptied is what becomes of a node in the simulation of its removal, once its pods are off it. Where it stays, a spread over hostnames
-// counts it as a domain without pods.
+// Emptied is what the simulation of a removal does with the node once its pods have moved. If the node stays, a topology spread over
+// hostnames counts it as an empty domain.
 type Emptied int
 
 const (

@@ -2,8 +2,8 @@ package karpenter
 
 import "encoding/json"
 
-// fromBeta writes a NodePool of karpenter.sh/v1beta1 (0.32 to 0.37) as Karpenter's own conversion to v1 does
-// (pkg/apis/v1beta1/nodepool_conversion.go of 1.0). Others stay as they are.
+// fromBeta converts a NodePool of karpenter.sh/v1beta1 (0.32 to 0.37) as Karpenter's own conversion to v1 does
+// (pkg/apis/v1beta1/nodepool_conversion.go of 1.0). Other versions are unchanged.
 func fromBeta(data []byte) []byte {
 	var version struct {
 		APIVersion string `json:"apiVersion"`

@@ -15,7 +15,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 )
 
-// sample is a node that shows what its instance type is like.
+// sample is an existing node that shows the size and labels of its instance type.
 type sample struct {
 	name                  string
 	labels                map[string]string // those that the type decides
@@ -32,7 +32,7 @@ type surveyor struct {
 	awsDomain string
 }
 
-// readCatalog lists the instance types that have a price. Where those cannot be all, one without a name stands for the others.
+// readCatalog lists the instance types that have a price. If that list is incomplete, a type without a name stands for the others.
 func (s *simulator) readCatalog() []*instanceType {
 	v := s.newSurveyor()
 	prices := s.cluster.Types
@@ -46,7 +46,8 @@ func (s *simulator) readCatalog() []*instanceType {
 			out = append(out, it)
 		}
 	}
-	if len(prices) == 0 || s.cluster.Types == nil && slices.ContainsFunc(v.samples, func(n *sample) bool { return n.managed && prices[n.name] == nil }) {
+	hasUnpricedType := s.cluster.Types == nil && slices.ContainsFunc(v.samples, func(n *sample) bool { return n.managed && prices[n.name] == nil })
+	if len(prices) == 0 || hasUnpricedType {
 		it := v.describe("")
 		it.offerings = v.offerings("", disruption.Offerings{{Zone: "*", CapacityType: spotCapacity}: 0, {Zone: "*", CapacityType: onDemand}: 0})
 		out = append(out, it)
@@ -63,7 +64,10 @@ func (s *simulator) newSurveyor() *surveyor {
 			zones[labels[corev1.LabelTopologyZone]] = true
 		}
 		name := labels[corev1.LabelInstanceTypeStable]
-		if have := byName[name]; name == "" || !h.initialized || h.odd || have != nil && (have.managed || !h.node.Managed()) {
+		if name == "" || !h.initialized || h.odd {
+			continue
+		}
+		if have := byName[name]; have != nil && (have.managed || !h.node.Managed()) { // only a Karpenter node replaces an earlier sample
 			continue
 		}
 		n := &sample{name: name, labels: map[string]string{}, managed: h.node.Managed(), capacity: s.vectorOf(h.node.Node.Status.Capacity), allocatable: h.allocatable}
@@ -103,8 +107,11 @@ func (v *surveyor) offerings(name string, prices disruption.Offerings) []offerin
 		}
 		for _, zone := range zones {
 			at := disruption.Offering{Zone: zone, CapacityType: o.CapacityType}
-			_, own := prices[at]
-			if available, told := v.known.Available[name][at]; (available || !told) && (at == o || !own) && !math.IsNaN(price) {
+			_, hasZonalPrice := prices[at]
+			overridden := at != o && hasZonalPrice
+			available, reported := v.known.Available[name][at]
+			unavailable := reported && !available
+			if !unavailable && !overridden && !math.IsNaN(price) {
 				out = append(out, offering{at, price})
 			}
 		}
@@ -163,7 +170,7 @@ func isFamilyLabel(key string) bool {
 
 // nearest is the sample whose number of CPUs is closest to cores, of Karpenter's own nodes if there are any; nil where none passes.
 func (v *surveyor) nearest(cores float64, passes func(*sample) bool) (best *sample) {
-	least := math.Inf(1)
+	bestDistance := math.Inf(1)
 	for _, n := range v.samples {
 		if !passes(n) {
 			continue
@@ -172,8 +179,8 @@ func (v *surveyor) nearest(cores float64, passes func(*sample) bool) (best *samp
 		if !n.managed {
 			distance += 0.5 // another kubelet configuration is a smaller error than twice the size
 		}
-		if distance < least {
-			best, least = n, distance
+		if distance < bestDistance {
+			best, bestDistance = n, distance
 		}
 	}
 	return best

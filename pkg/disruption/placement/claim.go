@@ -109,7 +109,7 @@ func (t *trial) withinLimits(c *claim, r *resident) (exceeded corev1.ResourceNam
 	return exceeded
 }
 
-// add puts the pod on the claim, or says why not and leaves the claim as it is.
+// add puts the pod on the claim, or returns why not and leaves the claim unchanged.
 func (t *trial) add(c *claim, r *resident, at *rung, rules []rule) (refusal PoolRefusal) {
 	t.effort--
 	if taint := untolerated(c.taints, at.tolerations, true); taint != nil {
@@ -139,9 +139,12 @@ func (t *trial) add(c *claim, r *resident, at *rung, rules []rule) (refusal Pool
 			continue
 		}
 		keys, market := slices.Concat(changed, byVolume, byRules), marketOf(labels)
-		t.effort -= len(c.options) * (1 + len(keys)) / typesAnEffort
+		t.effort -= len(c.options) * (1 + len(keys)) / typesPerEffort
 		options := filter(c.options, func(o *option) bool {
-			return o.spare.lacks(used) < 0 && conflict(r.ports, o.ports, true) == nil && (len(keys) == 0 || o.meets(labels, keys) && o.offered(market))
+			if o.spare.lacks(used) >= 0 || conflict(r.ports, o.ports, true) != nil {
+				return false
+			}
+			return len(keys) == 0 || (o.meets(labels, keys) && o.offered(market))
 		})
 		if len(options) == 0 {
 			refusal = PoolRefusal{Kind: ByInstanceTypes}

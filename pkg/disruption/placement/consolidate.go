@@ -41,7 +41,7 @@ const (
 // MinSpotTypes is how many cheaper instance types Karpenter wants before it replaces one spot node by another.
 const MinSpotTypes = 15
 
-// Verdict is what consolidation does with one node, looked at alone and now.
+// Verdict is what consolidation does with one node, evaluated alone and now.
 type Verdict struct {
 	Node *disruption.Node
 	// Blockers keep Karpenter from simulating the node at all, as does NoBudget: its NodePool's budgets allow no disruption for Reason.
@@ -67,9 +67,10 @@ type Verdict struct {
 	Doubts []Doubt
 }
 
-// Goes reports whether Karpenter deletes or replaces the node as things are.
+// Goes reports whether Karpenter deletes or replaces the node without any change.
 func (v *Verdict) Goes() bool {
-	return len(v.Blockers) == 0 && !v.NoBudget && (v.Decision == Delete || v.Decision == Replace)
+	unblocked := len(v.Blockers) == 0 && !v.NoBudget
+	return unblocked && (v.Decision == Delete || v.Decision == Replace)
 }
 
 // Replacement is the cheapest node that Karpenter may launch.
@@ -118,15 +119,15 @@ func (s *simulator) verdict(h *host) *Verdict {
 	return v
 }
 
-// decide follows pkg/controllers/disruption/consolidation.go:computeConsolidation. Without explain only the decision and what carrying it
-// out takes are filled in.
+// decide follows pkg/controllers/disruption/consolidation.go:computeConsolidation. Without explain it fills in only what is needed to
+// execute the command.
 func (s *simulator) decide(leaving []*host, explain bool) (*Verdict, *trial) {
 	if s.noPoolReady() || s.known.PoolsUnknown {
 		return &Verdict{Decision: Undecided, Doubts: []Doubt{{nil, DoubtPools}}}, nil
 	}
-	request := trialRequest{leaving: leaving, protect: true, mostNew: 1, explain: explain}
+	request := trialRequest{leaving: leaving, protect: true, maxNewNodes: 1, explain: explain}
 	if explain {
-		request.mostNew = anyNumber
+		request.maxNewNodes = anyNumber
 	}
 	v := &Verdict{Decision: Needed, Priced: true}
 	for _, h := range leaving {
@@ -135,12 +136,12 @@ func (s *simulator) decide(leaving []*host, explain bool) (*Verdict, *trial) {
 		v.Saving, v.Priced = v.Saving+standing.price, v.Priced && standing.priced
 	}
 	// A pod that spec.limits keeps pending gets no node until another leaves, so it stays part of the answer.
-	launching := explain && len(s.waiting) > 0 && len(s.try(trialRequest{mostNew: anyNumber}).claims) > 0
+	launching := explain && len(s.waiting) > 0 && len(s.try(trialRequest{maxNewNodes: anyNumber}).claims) > 0
 	t := s.try(request)
 	v.Need, v.NewNodes, v.Doubts = t.need, len(t.claims), t.doubts
 	switch {
 	case len(v.Doubts) > 0:
-	case explain && !t.deletes() && (t.need == nil || launching && slices.ContainsFunc(t.claims, func(c *claim) bool { return !slices.ContainsFunc(c.pods, func(r *resident) bool { return !r.waits }) })):
+	case explain && t.dependsOnProvisioning(launching):
 		// The provisioner is about to launch a node for other pods, and the answer will be another then.
 		v.Doubts = []Doubt{{t.homeless.pod, DoubtOthers}}
 	case t.failed != nil:
@@ -169,6 +170,19 @@ func (s *simulator) decide(leaving []*host, explain bool) (*Verdict, *trial) {
 		v.Moves = t.moves()
 	}
 	return v, t
+}
+
+// dependsOnProvisioning reports whether the trial's result is due to pods other than those of the leaving nodes. launching is true if the
+// provisioner would launch a node even without the command.
+func (t *trial) dependsOnProvisioning(launching bool) bool {
+	if t.deletes() {
+		return false
+	}
+	return t.need == nil || (launching && slices.ContainsFunc(t.claims, (*claim).hasOnlyWaitingPods))
+}
+
+func (c *claim) hasOnlyWaitingPods() bool {
+	return !slices.ContainsFunc(c.pods, func(r *resident) bool { return !r.waits })
 }
 
 // replace looks for a cheaper node among the instance types of which enough is known. If only the others could give one, it is a doubt.
@@ -204,7 +218,7 @@ func (s *simulator) replace(v *Verdict, leaving []*host, c *claim) {
 		}
 		v.Decision, v.Replacement = Replace, cheapestOf(sure, c, m)
 		v.Saving -= v.Replacement.Price
-	case doubt == DoubtPrices || doubt != "" && s.tooFew(cheaper, c, single) == "":
+	case doubt == DoubtPrices, doubt != "" && s.tooFew(cheaper, c, single) == "":
 		v.Doubts = []Doubt{{nil, doubt}}
 	case doubt != "":
 		v.Why = s.tooFew(cheaper, c, single)
@@ -224,7 +238,7 @@ func (s *simulator) belowOwnTypes(options []*option, leaving []*host, m market) 
 	return filter(options, func(o *option) bool { return o.worstPrice(m) < limit })
 }
 
-// doubtOf is what would have to be known to launch the claim as this type.
+// doubtOf names the data that is missing to launch the claim as this type, or is "".
 func doubtOf(o *option, c *claim, keys []string, m market) DoubtReason {
 	switch {
 	case o.name == "":
@@ -244,8 +258,8 @@ func (s *simulator) tooFew(options []*option, c *claim, singleSpot bool) Why {
 	minValues := c.minValues
 	if s.known.BestEffortMinValues {
 		minValues = map[string]int{}
-		for key, least := range c.minValues {
-			minValues[key] = countValues(c.options, c.labels, key, least)
+		for key, minimum := range c.minValues {
+			minValues[key] = countValues(c.options, c.labels, key, minimum)
 		}
 	}
 	switch {
@@ -269,7 +283,7 @@ func cheapestOf(options []*option, c *claim, m market) (best *Replacement) {
 	return best
 }
 
-// weigh holds a command against each NodePool with the policy Balanced, by its share of the saving
+// weigh scores a command for each NodePool with the policy Balanced, by its share of the saving
 // (pkg/controllers/disruption/balanced.go:EvaluateBalancedMove).
 func (s *simulator) weigh(v *Verdict, leaving []*host) {
 	var total float64

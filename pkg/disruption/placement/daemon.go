@@ -9,7 +9,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/internal/requirement"
 )
 
-// daemon is a DaemonSet as far as it takes room.
+// daemon is the scheduling constraints and requests of a DaemonSet.
 type daemon struct {
 	tolerations []corev1.Toleration
 	anyOf       []requirement.Set

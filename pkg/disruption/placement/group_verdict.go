@@ -53,10 +53,10 @@ const (
 	MinGPUsReached Why = "MinimalGPULimitExceeded"
 )
 
-// SeveralPDBs holds a pod beside the autoscaler's own rules: the eviction API rejects it.
+// SeveralPDBs blocks a pod in addition to the autoscaler's own rules: the Eviction API rejects it.
 const SeveralPDBs autoscaler.Reason = "SeveralPDBs"
 
-// EvictionRejected holds a pod that the autoscaler's own rules let go: its PodDisruptionBudget fails every drain.
+// EvictionRejected blocks a pod that the autoscaler's own rules would evict: its PodDisruptionBudget fails every drain.
 const EvictionRejected autoscaler.Reason = "EvictionRejected"
 
 // GroupVerdict is what Cluster Autoscaler does with a node of a node group, if that is its only candidate.
@@ -86,7 +86,7 @@ type GroupVerdict struct {
 	GPUs int64
 }
 
-// Hold is a rule that keeps a pod on its node.
+// Hold is a pod that blocks scale-down, with the rule that applies.
 type Hold struct {
 	Pod *corev1.Pod
 	autoscaler.Blocker
@@ -134,7 +134,7 @@ func (p *Planner) expendable(pod *corev1.Pod) bool {
 	return p.autoscalerAlone() && autoscaler.IsExpendable(pod, p.known.Groups[0].Settings)
 }
 
-// explain applies the rules, and looks for places even if a pod blocks the node, to tell whether lifting that would free it.
+// explain applies the rules, and simulates the drain even if a pod blocks the node, to show whether removing that blocker would free it.
 func (s *settler) explain(g *NodeGroup, h *host) *GroupVerdict {
 	v := s.applyRules(g, h)
 	if v.Barred(NotUnderutilized) {
@@ -173,7 +173,10 @@ func (s *settler) drainRequest(g *NodeGroup, h *host) trialRequest {
 
 // countsEmptied reports whether a leaving host is still a domain of the group, one without pods.
 func (t *trial) countsEmptied(g *group) bool {
-	return g.kind != BySpread || t.emptied == autoscaler.Stays || t.emptied == autoscaler.StaysTainted && !g.honorsTaints
+	if g.kind != BySpread {
+		return true
+	}
+	return t.emptied == autoscaler.Stays || (t.emptied == autoscaler.StaysTainted && !g.honorsTaints)
 }
 
 // applyRules gives the verdict as far as it does not depend on where pods fit.
@@ -185,15 +188,16 @@ func (s *settler) applyRules(g *NodeGroup, h *host) *GroupVerdict {
 			v.Bars = append(v.Bars, why)
 		}
 	}
-	bar(ScaleDownOff, !g.Settings.ScaleDownEnabled || !g.Settings.UnreadyEnabled && autoscaler.Unready(node) != "")
+	keepsUnready := !g.Settings.UnreadyEnabled && autoscaler.Unready(node) != ""
+	bar(ScaleDownOff, !g.Settings.ScaleDownEnabled || keepsUnready)
 	bar(ClusterUnhealthy, g.Unhealthy)
 	bar(MinSizeReached, g.Removable <= 0)
 	bar(ScaleDownDisabled, autoscaler.ScaleDownDisabledOn(node))
 	bar(NotUnderutilized, rules.busy)
-	if least := g.Settings; least.MinCores > 0 || least.MinMemoryGiB > 0 {
+	if settings := g.Settings; settings.MinCores > 0 || settings.MinMemoryGiB > 0 {
 		v.Cores, v.MemoryGiB = s.capacityWithout(h)
-		bar(MinCoresReached, v.Cores < float64(least.MinCores))
-		bar(MinMemoryReached, v.MemoryGiB < float64(least.MinMemoryGiB))
+		bar(MinCoresReached, v.Cores < float64(settings.MinCores))
+		bar(MinMemoryReached, v.MemoryGiB < float64(settings.MinMemoryGiB))
 	}
 	if len(g.Settings.MinGPUs) > 0 && !s.known.NodesUnknown {
 		if kind, count := autoscaler.GPUs(node); count > 0 && g.Settings.MinGPUs[kind] > 0 {
@@ -217,7 +221,7 @@ func (s *settler) capacityWithout(leaving *host) (cores, memoryGiB float64) {
 	}
 	s.spend(len(s.hosts))
 	for _, h := range s.hosts {
-		if h != leaving && !h.gone && h.node.Node != nil && !beingRemoved(h) {
+		if h != leaving && countsForTotals(h) {
 			capacity := h.node.Node.Status.Capacity
 			cores, memoryGiB = cores+float64(capacity.Cpu().Value()), memoryGiB+float64(capacity.Memory().Value())/(1<<30)
 		}
@@ -225,10 +229,13 @@ func (s *settler) capacityWithout(leaving *host) (cores, memoryGiB float64) {
 	return cores, memoryGiB
 }
 
+// countsForTotals reports whether a host counts for --cores-total, --memory-total and --gpu-total.
+func countsForTotals(h *host) bool { return !h.gone && h.node.Node != nil && !beingRemoved(h) }
+
 func (s *settler) gpusWithout(leaving *host, kind string) (sum int64) {
 	s.spend(len(s.hosts))
 	for _, h := range s.hosts {
-		if h != leaving && !h.gone && h.node.Node != nil && !beingRemoved(h) {
+		if h != leaving && countsForTotals(h) {
 			if own, count := autoscaler.GPUs(h.node.Node); own == kind {
 				sum += min(count, math.MaxInt32)
 			}

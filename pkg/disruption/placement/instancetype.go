@@ -13,14 +13,14 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 )
 
-// instanceType is what is known of one of the provider's. What is not known counts in its favor while pods are scheduled, so that a
-// node is never called needed for lack of data; a replacement is then chosen only among those of which enough is known.
+// instanceType is what is known of one of the provider's types. Missing data counts in its favor while pods are scheduled, so that a node is
+// never called needed for lack of data. A replacement is then chosen only among the types of which enough is known.
 type instanceType struct {
 	name   string // "" stands for all that the provider may have and that no price names
 	labels map[string]string
 	// measured: a node of the type gave its size; labelled: and all its labels. plain: it has no GPU or accelerator.
 	measured, labelled, plain bool
-	// capacity is the least that it has, allocatable the most; unknown are the resources for which that is endless.
+	// capacity is a lower bound and allocatable an upper bound. unknown lists the resources whose allocatable is taken as unlimited.
 	capacity, allocatable vector
 	unknown               []int
 	offerings             []offering // those that are available, sorted
@@ -41,12 +41,14 @@ const (
 // isTypeLabel reports whether the instance type decides a label.
 func isTypeLabel(key string) bool {
 	domain, name, _ := strings.Cut(key, "/")
-	return key == corev1.LabelInstanceTypeStable || key == corev1.LabelArchStable ||
-		isProviderDomain(domain) && (strings.HasPrefix(name, "instance-") || strings.HasPrefix(name, "sku-"))
+	if key == corev1.LabelInstanceTypeStable || key == corev1.LabelArchStable {
+		return true
+	}
+	return isProviderDomain(domain) && (strings.HasPrefix(name, "instance-") || strings.HasPrefix(name, "sku-"))
 }
 
 func isProviderDomain(domain string) bool {
-	return domain == "eks.amazonaws.com" || strings.HasPrefix(domain, "karpenter.") && domain != "karpenter.sh"
+	return domain == "eks.amazonaws.com" || (strings.HasPrefix(domain, "karpenter.") && domain != "karpenter.sh")
 }
 
 // isProvided reports whether the provider sets a label, so that a pod may ask for it though the NodePool does not name it
@@ -61,12 +63,12 @@ func isProvided(key string) bool {
 
 const zoneIDLabel = "topology.k8s.aws/zone-id"
 
-// knows reports whether it is known which value of a label the type has, or that it has none or does not decide it.
+// knows reports whether the type's value of a label is known, including that it has none or that the label is not one of the type.
 func (it *instanceType) knows(key string) bool {
 	if _, has := it.labels[key]; has || !isTypeLabel(key) {
 		return key != zoneIDLabel
 	}
-	return it.labelled || it.plain && isAccelerator(key)
+	return it.labelled || (it.plain && isAccelerator(key))
 }
 
 func isAccelerator(name string) bool {
@@ -103,7 +105,10 @@ func (it *instanceType) values(key string) iter.Seq[string] {
 			return
 		}
 		for _, o := range it.offerings {
-			if key == corev1.LabelTopologyZone && !yield(o.Zone) || key == karpenter.CapacityTypeLabel && !yield(o.CapacityType) {
+			if key == corev1.LabelTopologyZone && !yield(o.Zone) {
+				return
+			}
+			if key == karpenter.CapacityTypeLabel && !yield(o.CapacityType) {
 				return
 			}
 		}
@@ -133,7 +138,7 @@ func (it *instanceType) cheapest(m market) *offering {
 	return nil
 }
 
-// worstPrice is the most that a launch may cost: that of the dearest zone, for the capacity type that the provider prefers
+// worstPrice is the highest possible price of a launch: that of the most expensive zone, for the capacity type that the provider prefers
 // (pkg/cloudprovider/types.go:WorstLaunchPrice).
 func (it *instanceType) worstPrice(m market) float64 {
 	for _, capacityType := range [...]string{reserved, spotCapacity, onDemand} {

@@ -30,12 +30,12 @@ type rung struct {
 	groups []*group
 }
 
-// selection is what a rung asks of a node whatever pods are around.
+// selection is a rung's tolerations and node affinity, which do not depend on other pods.
 type selection struct {
 	tolerations []corev1.Toleration
 	required    requirement.Set
 	asked       requirement.Set // with the heaviest preference
-	said        []nodeAnswer    // by the index of a host
+	results     []nodeAnswer    // by the index of a host
 }
 
 type nodeAnswer uint8
@@ -48,20 +48,20 @@ const (
 )
 
 func (sel *selection) ask(h *host) nodeAnswer {
-	for len(sel.said) <= h.index {
-		sel.said = append(sel.said, notAsked)
+	for len(sel.results) <= h.index {
+		sel.results = append(sel.results, notAsked)
 	}
-	if sel.said[h.index] == notAsked {
+	if sel.results[h.index] == notAsked {
 		switch {
 		case untolerated(h.taints, sel.tolerations, true) != nil:
-			sel.said[h.index] = tainted
+			sel.results[h.index] = tainted
 		case len(sel.asked.Unsatisfied(h.labels.Labels)) > 0:
-			sel.said[h.index] = mislabelled
+			sel.results[h.index] = mislabelled
 		default:
-			sel.said[h.index] = selected
+			sel.results[h.index] = selected
 		}
 	}
-	return sel.said[h.index]
+	return sel.results[h.index]
 }
 
 func (s *simulator) ladderOf(r *resident, scheduler bool) *ladder {
@@ -82,7 +82,7 @@ func (s *simulator) ladderOf(r *resident, scheduler bool) *ladder {
 	return *own
 }
 
-// rulesOf is all that newLadder reads of a pod.
+// rulesOf is a cache key made of all fields that newLadder reads.
 func rulesOf(pod *corev1.Pod) string {
 	spec := corev1.PodSpec{NodeSelector: pod.Spec.NodeSelector, Affinity: pod.Spec.Affinity, Tolerations: pod.Spec.Tolerations,
 		TopologySpreadConstraints: pod.Spec.TopologySpreadConstraints, ResourceClaims: pod.Spec.ResourceClaims}
@@ -111,8 +111,8 @@ type constraints struct {
 	toleratesPreferred         bool
 }
 
-// mostRungs bounds the preferences and node selector terms of one pod.
-const mostRungs = 64
+// maxRungs bounds the preferences and node selector terms of one pod.
+const maxRungs = 64
 
 func (s *simulator) newLadder(pod *corev1.Pod, scheduler bool) *ladder {
 	l := &ladder{class: s.classOf(pod)}
@@ -127,14 +127,15 @@ func (s *simulator) newLadder(pod *corev1.Pod, scheduler bool) *ladder {
 		}
 		l.rungs = append(l.rungs, r)
 		// A NodePool that was not read may launch a node, so that no preference is dropped.
-		if len(l.rungs) > mostRungs || !scheduler && s.known.PoolsUnknown || !s.relax(c) {
+		keepsPreferences := !scheduler && s.known.PoolsUnknown
+		if len(l.rungs) > maxRungs || keepsPreferences || !s.relax(c) {
 			break
 		}
 	}
 	for why, is := range map[DoubtReason]bool{
 		DoubtDevices:       len(pod.Spec.ResourceClaims) > 0,
 		DoubtDefaultSpread: s.known.DefaultSpread && len(pod.Spec.TopologySpreadConstraints) == 0,
-		DoubtOdd:           l.class.unread || len(l.rungs) > mostRungs,
+		DoubtOdd:           l.class.unread || len(l.rungs) > maxRungs,
 		DoubtNamespaces:    slices.ContainsFunc(l.rungs[0].groups, func(g *group) bool { return g.pods.unsure }),
 	} {
 		if is {
@@ -215,7 +216,7 @@ func (c *constraints) toleratePreferred() {
 	c.toleratesPreferred = true
 }
 
-// selectionOf is shared by the rungs of all pods that ask the same, and with it what the hosts answered.
+// selectionOf returns one selection for all rungs with equal constraints, so that they share its cached results.
 func (s *simulator) selectionOf(c *constraints) *selection {
 	sel := &selection{tolerations: c.tolerations, required: c.terms[0], asked: c.terms[0]}
 	if len(c.nodePreferences) > 0 {

@@ -38,10 +38,14 @@ func (s *simulator) podSetOf(own string, term corev1.PodAffinityTerm) *podSet {
 	if !s.spend(len(candidates)) {
 		return set
 	}
+	selectsNamespace := func(name string) bool {
+		if slices.Contains(namespaces, name) {
+			return true
+		}
+		return term.NamespaceSelector != nil && inNamespace.Matches(labels.Set{corev1.LabelMetadataName: name})
+	}
 	for _, r := range candidates {
-		in := set.unsure || slices.Contains(namespaces, r.pod.Namespace) ||
-			term.NamespaceSelector != nil && inNamespace.Matches(labels.Set{corev1.LabelMetadataName: r.pod.Namespace})
-		if in && selector.Matches(labels.Set(r.pod.Labels)) {
+		if (set.unsure || selectsNamespace(r.pod.Namespace)) && selector.Matches(labels.Set(r.pod.Labels)) {
 			set.members = append(set.members, r)
 			r.selectedBy = append(r.selectedBy, set)
 		}

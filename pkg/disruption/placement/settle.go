@@ -10,8 +10,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 )
 
-// Settlement is where a cluster ends up if nobody acts and the clock stands still: today's budgets and timers hold, and a pod that
-// moves restarts no timer. Nodes with the condition Drifted are replaced; expiration and repair are not simulated.
+// Settlement is the cluster after the autoscalers have finished, with no user action and at a fixed time: today's budgets and timers apply,
+// and a pod that moves restarts no timer. Nodes with the condition Drifted are replaced; expiration and repair are not simulated.
 type Settlement struct {
 	Pools    []PoolSizes // by name
 	Groups   []PoolSizes // those of Known.Groups
@@ -74,10 +74,10 @@ type Command struct {
 	Launched []Replacement
 }
 
-// maxSettleEffort bounds one settlement to some tens of CPU seconds, or in a larger cluster to settleEffortANode for each node.
+// maxSettleEffort bounds one settlement to some tens of CPU seconds, or in a larger cluster to settleEffortPerNode for each node.
 const (
-	maxSettleEffort   = 300_000_000
-	settleEffortANode = 600_000
+	maxSettleEffort     = 300_000_000
+	settleEffortPerNode = 600_000
 )
 
 // Settle repeats Karpenter's methods in its order until none finds anything to do. The planner is not changed.
@@ -85,7 +85,7 @@ func (p *Planner) Settle() *Settlement { return p.SettleVariant(p.cluster, p.kno
 
 // SettleVariant settles a variant of the cluster, as [Planner.With] takes it.
 func (p *Planner) SettleVariant(cluster *disruption.Cluster, known Known) *Settlement {
-	return p.settle(cluster, known, max(maxSettleEffort, settleEffortANode*len(cluster.Nodes)))
+	return p.settle(cluster, known, max(maxSettleEffort, settleEffortPerNode*len(cluster.Nodes)))
 }
 
 // SettleWithin is [Planner.Settle] with a lower limit of work, in the unit of [Settlement.Effort].
@@ -114,7 +114,7 @@ const prepareEffort = 30
 // Continue goes on from where the cluster settled, with the budgets and timers of a later moment. The receiver's Verdicts are those of
 // the result afterwards.
 func (s *Settlement) Continue(at time.Time) *Settlement {
-	s.sim.known.Now, s.sim.books = at, nil
+	s.sim.known.Now, s.sim.ledgerCache = at, nil
 	for _, h := range s.sim.hosts {
 		h.protected, h.standing, h.heldKnown = !h.launched && s.sim.isProtected(h.node), nil, false
 	}
@@ -209,7 +209,7 @@ type settler struct {
 	batch []*standing
 }
 
-// largeCluster is the number of nodes from which on candidates that were tried are put off.
+// largeCluster is the number of nodes from which candidates that already failed are postponed.
 const largeCluster = 100
 
 func (s *settler) sizes() map[*pool]Size {

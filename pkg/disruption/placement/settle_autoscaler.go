@@ -77,13 +77,13 @@ func (s *settler) scaleDown() (removed bool) {
 		if !beingRemoved(m.host) {
 			m.group.Removable--
 		}
-		s.carryOut(ScaleDown, t.leaving, t)
+		s.execute(ScaleDown, t.leaving, t)
 		removed = true
 	}
 	return removed
 }
 
-// candidates are the hosts that the rules let go, in the autoscaler's order: empty ones, then those that it has marked before.
+// candidates are the hosts that no rule blocks, in the autoscaler's order: empty ones, then those that it has marked before.
 func (s *settler) candidates() (out []member) {
 	for _, g := range s.groups {
 		for _, h := range g.hosts {

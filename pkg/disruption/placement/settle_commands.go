@@ -14,8 +14,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 )
 
-// carryOut takes a nil replacement for none.
-func (s *settler) carryOut(step Step, leaving []*host, t *trial, replacements ...*Replacement) {
+// execute executes a command: it launches the replacements, moves the pods and removes the hosts. A nil replacement is skipped.
+func (s *settler) execute(step Step, leaving []*host, t *trial, replacements ...*Replacement) {
 	command := Command{Step: step}
 	launched := map[*claim]*host{}
 	for _, r := range replacements {
@@ -31,7 +31,7 @@ func (s *settler) carryOut(step Step, leaving []*host, t *trial, replacements ..
 		s.remove(h)
 		command.Removed = append(command.Removed, h.node)
 	}
-	s.commands, s.books = append(s.commands, command), nil
+	s.commands, s.ledgerCache = append(s.commands, command), nil
 }
 
 // movePods puts the pods where the trial put them. An evicted pod without a controller is not recreated.

@@ -10,11 +10,12 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 )
 
-// provision finishes what is under way. A node whose drain is blocked stays, and keeps consuming the budgets.
+// provision schedules the pending pods and finishes the running deletions. A node whose drain is blocked stays, and keeps consuming the
+// budgets.
 func (s *settler) provision() {
 	command := Command{Step: Provisioning}
 	alone := s.autoscalerAlone()
-	t := s.try(trialRequest{mostNew: anyNumber, scheduler: alone, autoscaler: alone, scored: alone})
+	t := s.try(trialRequest{maxNewNodes: anyNumber, scheduler: alone, autoscaler: alone, scored: alone})
 	launched := map[*claim]*host{}
 	for _, c := range t.claims {
 		r := launchable(c)
@@ -43,7 +44,7 @@ func (s *settler) provision() {
 			}
 		}
 	}
-	s.waiting, s.books = waiting, nil
+	s.waiting, s.ledgerCache = waiting, nil
 	if len(command.Removed)+len(command.Launched) > 0 {
 		s.commands = append(s.commands, command)
 	}
@@ -60,7 +61,7 @@ func launchable(c *claim) *Replacement {
 func (s *settler) drift() bool {
 	var hosts []*host
 	for _, h := range s.hosts {
-		if h.gone || h.pool == nil || !h.node.Managed() || !h.node.NodeClaim.IsTrue(karpenter.ConditionDrifted) || h.pool.IsStatic() || s.stuck[h] {
+		if !h.isDriftCandidate() || s.stuck[h] {
 			continue
 		}
 		if s.standingOf(h); s.ledgers()[h.pool].allowed[karpenter.Drifted] > 0 && !slices.ContainsFunc(h.held, func(b disruption.Blocker) bool { return !b.Forgiven }) {
@@ -74,7 +75,7 @@ func (s *settler) drift() bool {
 		return cmp.Or(min(len(a.standing.pods), 1)-min(len(b.standing.pods), 1), since(a).Compare(since(b)))
 	})
 	for _, h := range hosts {
-		t := s.try(trialRequest{leaving: []*host{h}, pods: h.standing.pods, mostNew: anyNumber})
+		t := s.try(trialRequest{leaving: []*host{h}, pods: h.standing.pods, maxNewNodes: anyNumber})
 		var replacements []*Replacement
 		for _, c := range t.claims {
 			replacements = append(replacements, launchable(c))
@@ -83,7 +84,7 @@ func (s *settler) drift() bool {
 			t.doubts = addDoubt(t.doubts, nil, DoubtPrices)
 		}
 		if t.failed == nil && len(t.doubts) == 0 {
-			s.carryOut(Drift, t.leaving, t, replacements...)
+			s.execute(Drift, t.leaving, t, replacements...)
 			return true
 		}
 		s.stuck[h] = true
@@ -92,13 +93,21 @@ func (s *settler) drift() bool {
 	return false
 }
 
+// isDriftCandidate reports whether the host has drifted and belongs to a NodePool that is not static.
+func (h *host) isDriftCandidate() bool {
+	if h.gone || h.pool == nil || !h.node.Managed() {
+		return false
+	}
+	return h.node.NodeClaim.IsTrue(karpenter.ConditionDrifted) && !h.pool.IsStatic()
+}
+
 func (s *settler) note(doubts []Doubt) {
 	for _, d := range doubts {
 		s.doubts = addDoubt(s.doubts, d.Pod, d.Why)
 	}
 }
 
-// retry forgets what was tried in vain.
+// retry makes the candidates that failed eligible again.
 func (s *settler) retry() {
 	clear(s.tried)
 	clear(s.stuck)
@@ -122,7 +131,7 @@ func (s *settler) pass() bool {
 		}
 	}
 	if len(empty) > 0 {
-		s.carryOut(Emptiness, s.withinBudgets(inOrder(empty), karpenter.Empty), nil)
+		s.execute(Emptiness, s.withinBudgets(inOrder(empty), karpenter.Empty), nil)
 		return true
 	}
 	if len(s.hosts) < largeCluster {
@@ -155,14 +164,14 @@ func (s *settler) withinBudgets(hosts []*host, reason karpenter.Reason) []*host 
 	return out
 }
 
-// mostAtOnce is how many nodes multi-node consolidation looks at.
-const mostAtOnce = 101
+// maxMultiNodeCandidates is how many nodes multi-node consolidation looks at.
+const maxMultiNodeCandidates = 101
 
-// multiNode searches by halves for the longest run of the first candidates that one node or none can stand in for
+// multiNode finds by binary search the longest prefix of the candidates that at most one node can replace
 // (pkg/controllers/disruption/multinodeconsolidation.go).
 func (s *settler) multiNode(candidates []*host) bool {
 	hosts := s.withinBudgets(candidates, karpenter.Underutilized)
-	hosts = hosts[:min(len(hosts), mostAtOnce)]
+	hosts = hosts[:min(len(hosts), maxMultiNodeCandidates)]
 	if len(hosts) < 2 {
 		return false
 	}
@@ -184,7 +193,7 @@ func (s *settler) multiNode(candidates []*host) bool {
 		s.batch = first
 		return false
 	}
-	s.carryOut(MultiNode, plan.leaving, plan, best.Replacement)
+	s.execute(MultiNode, plan.leaving, plan, best.Replacement)
 	return true
 }
 
@@ -205,7 +214,7 @@ func (s *settler) singleNode(candidates []*host) bool {
 		}
 		v, t := s.decide([]*host{h}, false)
 		if v.Decision == Delete || v.Decision == Replace {
-			s.carryOut(SingleNode, t.leaving, t, v.Replacement)
+			s.execute(SingleNode, t.leaving, t, v.Replacement)
 			return true
 		}
 		s.tried[h] = h.standing

@@ -21,13 +21,16 @@ func (s *Settlement) Resume(cluster *disruption.Cluster, known Known) *Settlemen
 
 // matches reports whether the hosts, pods and node groups of a new settler have the indexes of those of an old one.
 func (s *settler) matches(old *settler) bool {
-	if len(old.hosts) < len(s.hosts) || len(old.hosts) > len(s.hosts) && !old.hosts[len(s.hosts)].launched || len(s.residents) < len(old.residents) {
+	if len(old.hosts) < len(s.hosts) || len(s.residents) < len(old.residents) {
+		return false
+	}
+	if extra := old.hosts[len(s.hosts):]; len(extra) > 0 && !extra[0].launched {
 		return false
 	}
 	return slices.EqualFunc(s.hosts, old.hosts[:len(s.hosts)], func(a, b *host) bool { return !b.launched && a.node.Name() == b.node.Name() }) &&
 		slices.EqualFunc(s.groups, old.groups, func(a, b *nodeGroup) bool { return a.Name == b.Name }) &&
 		slices.EqualFunc(s.residents[:len(old.residents)], old.residents, func(a, b *resident) bool {
-			return a.pod == b.pod || a.pod.Name == b.pod.Name && a.pod.Namespace == b.pod.Namespace
+			return a.pod == b.pod || (a.pod.Name == b.pod.Name && a.pod.Namespace == b.pod.Namespace)
 		})
 }
 
@@ -62,7 +65,8 @@ func (s *settler) copyResidents(old *settler) {
 			r.on = s.hosts[was.on.index]
 		}
 		// A pod waits as long as it is pending, or on the node that is being deleted.
-		r.waits = r.waits && r.on == from && (r.on != nil || r.pod.Spec.NodeName == "")
+		unmoved := r.on == from && (r.on != nil || r.pod.Spec.NodeName == "")
+		r.waits = r.waits && unmoved
 	}
 	s.waiting = slices.DeleteFunc(s.waiting, func(r *resident) bool { return !r.waits })
 }

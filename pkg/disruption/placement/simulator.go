@@ -27,13 +27,13 @@ type simulator struct {
 	waiting   []*resident // pending pods and those of nodes that are being deleted: part of every trial
 	leftOut   []Doubt     // the pending pods that are not among them
 
-	ladders    map[ladderKey]*ladder
-	selections map[string]*selection
-	topology   topology
-	catalog    []*instanceType
-	templates  []*template       // by weight
-	books      map[*pool]*ledger // nil: see ledgers
-	trials     int
+	ladders     map[ladderKey]*ladder
+	selections  map[string]*selection
+	topology    topology
+	catalog     []*instanceType
+	templates   []*template       // by weight
+	ledgerCache map[*pool]*ledger // nil: see ledgers
+	trials      int
 }
 
 type room struct{ cpu, memory int64 }
@@ -52,7 +52,7 @@ type host struct {
 	capacity vector
 	pool     *pool            // nil: none, or not known
 	usage    disruption.Usage // how it counts for the budgets of the pool
-	// closed: it takes no pods whatever they are. leaving: it goes in the current trial.
+	// closed: it accepts no pod at all. leaving: the current trial removes it.
 	closed, leaving, gone, launched bool
 	// unneeded: Cluster Autoscaler has marked it as a candidate, so that kube-scheduler prefers other hosts.
 	unneeded bool
@@ -139,9 +139,7 @@ func (s *simulator) addHost(t *target) *host {
 		h.pool = s.poolBy[name]
 		h.capacity, h.usage = h.pool.by[n], disruption.UsageOf(name, karpenter.Underutilized, []*disruption.Node{n}, s.cluster.Rules)
 	}
-	ready := n.ReadyStatus()
-	h.closed = n.MarkedForDeletion() || t.odd || t.ambiguous || slices.ContainsFunc(h.spare, func(amount int64) bool { return amount < 0 }) ||
-		t.initialized && (n.Node.Spec.Unschedulable || !t.rebooting && ready != "" && ready != corev1.ConditionTrue)
+	h.closed = n.MarkedForDeletion() || h.hasUnreliableData() || h.isUnschedulable()
 	for _, pod := range n.Pods {
 		if !isTerminal(pod) && !s.expendable(pod) {
 			r := s.addResident(pod, h)
@@ -155,6 +153,21 @@ func (s *simulator) addHost(t *target) *host {
 	s.hosts, s.room, s.hostOf[n] = append(s.hosts, h), append(s.room, room{}), h
 	s.updateRoom(h)
 	return h
+}
+
+// hasUnreliableData reports whether the host's free capacity cannot be computed, or is negative.
+func (h *host) hasUnreliableData() bool {
+	return h.odd || h.ambiguous || slices.ContainsFunc(h.spare, func(amount int64) bool { return amount < 0 })
+}
+
+// isUnschedulable reports whether an initialized node is cordoned, or NotReady for a reason other than a reboot.
+func (h *host) isUnschedulable() bool {
+	if !h.initialized {
+		return false
+	}
+	ready := h.node.ReadyStatus()
+	notReady := ready != "" && ready != corev1.ConditionTrue
+	return h.node.Node.Spec.Unschedulable || (notReady && !h.rebooting)
 }
 
 func (s *simulator) addResident(pod *corev1.Pod, on *host) *resident {
@@ -183,14 +196,15 @@ func (s *simulator) rankResidents() {
 }
 
 func (s *simulator) updateRoom(h *host) {
-	if h.closed || h.leaving || h.gone || !h.initialized {
+	takesPods := !h.closed && !h.leaving && !h.gone
+	if !takesPods || !h.initialized {
 		s.room[h.index] = room{-1, -1}
 		return
 	}
 	s.room[h.index] = room{h.spare.at(s.cpu), h.spare.at(s.memory)}
 }
 
-// occupy books a pod on the host, and release takes the last booking back.
+// occupy allocates a pod's resources on the host, and release reverts the last allocation.
 func (s *simulator) occupy(h *host, r *resident) {
 	h.spare.subtract(r.need.most)
 	h.taken = append(h.taken, r.ports...)
@@ -214,7 +228,8 @@ func (t *target) taints() []corev1.Taint {
 	} else {
 		taints = n.Node.Spec.Taints
 	}
-	if !n.Managed() || t.initialized && !t.rebooting {
+	starting := !t.initialized || t.rebooting
+	if !n.Managed() || !starting {
 		return taints
 	}
 	return slices.DeleteFunc(slices.Clone(taints), func(taint corev1.Taint) bool {

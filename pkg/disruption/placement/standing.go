@@ -8,7 +8,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 )
 
-// standing is a host as a candidate, with the pods that it has now.
+// standing is a host's state as a disruption candidate, with its current pods.
 type standing struct {
 	blockers []disruption.Blocker
 	pods     []*resident // those that have to move
@@ -62,8 +62,8 @@ func (s *simulator) standingOf(h *host) *standing {
 	return out
 }
 
-// filtered is why the method that would remove the host leaves it. The clock decides, not the condition Consolidatable, which follows it
-// and would not follow a change of the NodePool.
+// filtered returns why the applicable disruption method skips the host. It uses the timer and not the condition Consolidatable, which would
+// not reflect an edit of the NodePool.
 func (s *simulator) filtered(h *host, of *standing) []disruption.Blocker {
 	methods := disruption.Methods(s.cluster.Rules)
 	method := methods[slices.IndexFunc(methods, func(m disruption.Method) bool { return m.Reason == of.reason() })]
@@ -76,7 +76,7 @@ func (s *simulator) filtered(h *host, of *standing) []disruption.Blocker {
 	return out
 }
 
-// ledger is what a pass knows of a NodePool as a whole.
+// ledger is a NodePool's totals and remaining budgets during a pass.
 type ledger struct {
 	disruption.Totals
 	unpriced bool // Totals.Cost lacks a node
@@ -86,10 +86,10 @@ type ledger struct {
 
 // ledgers are computed once until a command is carried out.
 func (s *simulator) ledgers() map[*pool]*ledger {
-	if s.books != nil {
-		return s.books
+	if s.ledgerCache != nil {
+		return s.ledgerCache
 	}
-	s.books = map[*pool]*ledger{}
+	s.ledgerCache = map[*pool]*ledger{}
 	members := map[*pool][]*host{}
 	for _, h := range s.hosts {
 		if !h.gone && h.pool != nil && h.node.Managed() {
@@ -99,7 +99,7 @@ func (s *simulator) ledgers() map[*pool]*ledger {
 	s.spend(len(s.hosts) + len(s.pools))
 	for _, of := range s.pools {
 		l := &ledger{allowed: map[karpenter.Reason]int{}}
-		s.books[of] = l
+		s.ledgerCache[of] = l
 		total, consuming := 0, 0
 		for _, h := range members[of] {
 			total, consuming = total+h.usage.Total, consuming+len(h.usage.Consumers)
@@ -119,5 +119,5 @@ func (s *simulator) ledgers() map[*pool]*ledger {
 			l.allowed[reason] = values.Allowed(reason).Remaining(consuming)
 		}
 	}
-	return s.books
+	return s.ledgerCache
 }

@@ -133,13 +133,29 @@ func (g *group) admits(h *host) bool {
 		if h.node.Node != nil {
 			taints = h.node.Node.Spec.Taints // those of a node that is starting count here
 		}
-		admitted = (g.anyOf == nil || satisfiesAny(h.labels.Labels, g.anyOf)) && !(g.honorsTaints && untolerated(taints, g.tolerations, true) != nil)
+		admitted = (g.anyOf == nil || satisfiesAny(h.labels.Labels, g.anyOf)) && !g.excludesTaints(taints)
 		if g.admitted == nil {
 			g.admitted = map[*host]bool{}
 		}
 		g.admitted[h] = admitted
 	}
 	return admitted
+}
+
+// excludesTaints reports whether nodeTaintsPolicy: Honor leaves out a node with these taints.
+func (g *group) excludesTaints(taints []corev1.Taint) bool {
+	return g.honorsTaints && untolerated(taints, g.tolerations, true) != nil
+}
+
+// admitsClaim is admits for a new node, with its labels at the time.
+func (g *group) admitsClaim(at spot) bool {
+	if g.excludesTaints(at.claim.taints) {
+		return false
+	}
+	return g.anyOf == nil || slices.ContainsFunc(g.anyOf, func(term requirement.Set) bool {
+		_, _, conflict := at.labels.Narrow(term, func(string) bool { return false })
+		return conflict == ""
+	})
 }
 
 // count fills the group for the trial, when a pod first needs it.
@@ -174,8 +190,9 @@ func (t *trial) count(g *group) {
 
 // listDomains adds those of the nodes that stay and those that NodePools could launch in: an empty zone counts for the skew.
 func (t *trial) listDomains(g *group) {
+	taintsMatter := g.kind != BySpread || g.honorsTaints
 	for _, of := range t.templates {
-		if t.scheduler || (g.kind != BySpread || g.honorsTaints) && untolerated(of.taints, g.tolerations, true) != nil {
+		if t.scheduler || (taintsMatter && untolerated(of.taints, g.tolerations, true) != nil) {
 			continue
 		}
 		for _, domain := range t.domainsOf(of, g.key) {
@@ -187,16 +204,25 @@ func (t *trial) listDomains(g *group) {
 	}
 	for domain, hosts := range t.hostsBy(g.key) {
 		t.spend(countEffort)
-		if _, listed := g.counts[domain]; !listed && slices.ContainsFunc(hosts, func(h *host) bool {
-			if t.autoscaler && h.leaving && !t.countsEmptied(g) {
-				return false
-			}
-			// For kube-scheduler a node that is drained is still a domain.
-			return !h.gone && h.node.Node != nil && (t.scheduler || !h.leaving && !h.node.MarkedForDeletion()) && g.admits(h)
-		}) {
+		if _, listed := g.counts[domain]; !listed && slices.ContainsFunc(hosts, func(h *host) bool { return t.isDomain(g, h) }) {
 			g.counts[domain] = 0
 		}
 	}
+}
+
+// isDomain reports whether a host makes its label's value a domain of the group.
+func (t *trial) isDomain(g *group, h *host) bool {
+	if h.gone || h.node.Node == nil {
+		return false
+	}
+	if t.autoscaler && h.leaving && !t.countsEmptied(g) {
+		return false
+	}
+	// For kube-scheduler a node that is drained is still a domain.
+	if !t.scheduler && (h.leaving || h.node.MarkedForDeletion()) {
+		return false
+	}
+	return g.admits(h)
 }
 
 // record counts a pod where it is. On a new node whose domain is still open, an anti-affinity counts for all and the others for none.
@@ -207,10 +233,7 @@ func (g *group) record(at spot) {
 			g.counts[domain]++
 		}
 	case at.claim != nil:
-		if g.honorsTaints && untolerated(at.claim.taints, g.tolerations, true) != nil || g.anyOf != nil && !slices.ContainsFunc(g.anyOf, func(term requirement.Set) bool {
-			_, _, conflict := at.labels.Narrow(term, func(string) bool { return false })
-			return conflict == ""
-		}) {
+		if !g.admitsClaim(at) {
 			return
 		}
 		if domains := at.labels.Get(g.key).Only(); len(domains) == 1 || g.kind == ByPodAntiAffinity || g.kind == ByOthersAntiAffinity {
@@ -225,8 +248,8 @@ func (g *group) record(at spot) {
 type rule struct {
 	*group
 	own requirement.Values // the domains that the pod may be in
-	// most is the highest count of a domain that takes the pod, of a spread.
-	most int
+	// maxCount is, for a topology spread, the highest count at which a domain still accepts the pod.
+	maxCount int
 	// first: the pod satisfies its own affinity, and no other pod does yet.
 	first bool
 }
@@ -248,9 +271,9 @@ func (g *group) ruleFor(r *resident, own requirement.Values) rule {
 	out := rule{group: g, own: own}
 	switch g.kind {
 	case BySpread:
-		out.most = g.least(own) + g.maxSkew
+		out.maxCount = g.globalMinimum(own) + g.maxSkew
 		if slices.Contains(r.selectedBy, g.pods) {
-			out.most--
+			out.maxCount--
 		}
 	case ByPodAffinity:
 		out.first = slices.Contains(r.selectedBy, g.pods)
@@ -264,8 +287,8 @@ func (g *group) ruleFor(r *resident, own requirement.Values) rule {
 	return out
 }
 
-// least is the count that the skew is measured from. Karpenter can always launch another host.
-func (g *group) least(own requirement.Values) int {
+// globalMinimum is the global minimum that the skew is measured from. For hostnames it is 0, because Karpenter can always launch another node.
+func (g *group) globalMinimum(own requirement.Values) int {
 	if g.key == corev1.LabelHostname && !g.allHosts {
 		return 0
 	}
@@ -288,7 +311,7 @@ func (r *rule) allows(domain string) bool {
 	case !listed && r.key != corev1.LabelHostname:
 		return false
 	case r.kind == BySpread:
-		return count <= r.most
+		return count <= r.maxCount
 	case r.kind == ByPodAffinity:
 		return (count > 0 || r.first) && r.own.Allows(domain)
 	}

@@ -21,8 +21,8 @@ type trialRequest struct {
 	scored bool
 	// protect keeps the pods off hosts inside their consolidateAfter.
 	protect bool
-	// mostNew is how many new nodes are of interest: the trial stops at one more.
-	mostNew int
+	// maxNewNodes bounds the new nodes: the trial stops at one more.
+	maxNewNodes int
 	// explain asks for trial.need.
 	explain bool
 }
@@ -62,10 +62,10 @@ type spot struct {
 
 // What steps cost in effort, whose unit is the full check of a pod on a node.
 const (
-	queueEffort   = 8
-	countEffort   = 1
-	scansAnEffort = 16
-	typesAnEffort = 2
+	queueEffort    = 8
+	countEffort    = 1
+	scansPerEffort = 16
+	typesPerEffort = 2
 )
 
 // try leaves the simulator as it was.
@@ -138,7 +138,7 @@ func (t *trial) drain(queue []*resident) {
 		var again []*resident
 		for _, r := range queue {
 			switch {
-			case t.effort <= 0, len(t.claims) > t.mostNew, t.failed != nil:
+			case t.effort <= 0, len(t.claims) > t.maxNewNodes, t.failed != nil:
 				return
 			case t.schedule(r):
 			case len(t.ladderOf(r, t.scheduler).rungs[0].groups) > 0:
@@ -202,7 +202,7 @@ func (t *trial) firstHost(r *resident, at *rung, rules []rule) *host {
 		return t.bestHost(r, at, rules)
 	}
 	cpu, memory := r.need.most.at(t.cpu), r.need.most.at(t.memory)
-	t.effort -= len(t.room) / scansAnEffort
+	t.effort -= len(t.room) / scansPerEffort
 	for i, room := range t.room {
 		if room.cpu < cpu || room.memory < memory {
 			continue
@@ -238,7 +238,8 @@ func (t *trial) rejects(h *host, r *resident, at *rung, rules []rule) rejection 
 	if i := h.spare.lacks(r.need.most); i >= 0 {
 		return rejection{kind: ByResources, resource: i}
 	}
-	if r.storage.anyOf != nil && !satisfiesAny(h.labels.Labels, r.storage.anyOf) || t.autoscaler && !r.storage.reaches(h) {
+	violatesVolumeAffinity := r.storage.anyOf != nil && !satisfiesAny(h.labels.Labels, r.storage.anyOf)
+	if violatesVolumeAffinity || (t.autoscaler && !r.storage.reaches(h)) {
 		return rejection{kind: ByVolume}
 	}
 	if conflict(r.ports, h.taken, true) != nil {
@@ -249,7 +250,11 @@ func (t *trial) rejects(h *host, r *resident, at *rung, rules []rule) rejection 
 		domain, has := h.labels.Labels[rule.key]
 		// kube-scheduler takes a node without the label for outside of every anti-affinity; Karpenter does not use it.
 		outside := t.scheduler && (rule.kind == ByPodAntiAffinity || rule.kind == ByOthersAntiAffinity)
-		if has && !rule.allows(domain) || !has && !outside {
+		allowed := outside
+		if has {
+			allowed = rule.allows(domain)
+		}
+		if !allowed {
 			return rejection{kind: rule.kind, group: rule.group}
 		}
 	}
@@ -259,7 +264,7 @@ func (t *trial) rejects(h *host, r *resident, at *rung, rules []rule) rejection 
 	return rejection{}
 }
 
-// manyVolumes is from where on a node may be at its attachment limit, which its CSINode has and which is not read.
+// manyVolumes is the count above which a node may be at its attachment limit. The real limit is in its CSINode, which is not read.
 const manyVolumes = 20
 
 func (t *trial) putOn(h *host, r *resident, at *rung) {

@@ -10,7 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// Values is what all requirements of one label allow: a list, or where except is set all but those, within bounds.
+// Values is the intersection of all requirements on one label: a list of values or, with except, all values within the bounds but those.
 type Values struct {
 	except    bool
 	list      []string // sorted, each once
@@ -84,7 +84,7 @@ func (v Values) Allows(value string) bool {
 	return err == nil && v.low <= number && number <= v.high
 }
 
-// AllowsAbsence reports whether a node may lack the label. Bounds alone ask for one.
+// AllowsAbsence reports whether a node may lack the label. Gt and Lt require it.
 func (v Values) AllowsAbsence() bool { return v.except == (len(v.list) > 0) }
 
 // Admits reports whether a label satisfies the values; has is false where the node lacks it.
@@ -106,7 +106,8 @@ func (v Values) Only() []string {
 func (v Values) none() bool { return !v.except && len(v.list) == 0 }
 
 func (v Values) equal(other Values) bool {
-	return v.except == other.except && v.low == other.low && v.high == other.high && slices.Equal(v.list, other.list)
+	sameBounds := v.low == other.low && v.high == other.high
+	return sameBounds && v.except == other.except && slices.Equal(v.list, other.list)
 }
 
 // Set holds requirements by the stable names of their labels.
@@ -165,11 +166,15 @@ func (s Set) Narrow(by Set, provided func(key string) bool) (narrowed Set, chang
 	for key, asked := range by {
 		existing, defined := s[key]
 		both := asked
+		var conflicts bool
 		if defined {
 			both = existing.And(asked)
+			conflicts = both.none() && !(asked.AllowsAbsence() && existing.AllowsAbsence())
+		} else {
+			conflicts = !asked.AllowsAbsence() && !provided(key)
 		}
 		switch {
-		case !defined && !asked.AllowsAbsence() && !provided(key), defined && both.none() && !(asked.AllowsAbsence() && existing.AllowsAbsence()):
+		case conflicts:
 			if conflict == "" || key < conflict {
 				conflict = key
 			}
