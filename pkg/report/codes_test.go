@@ -3,7 +3,10 @@ package report_test
 import (
 	"cmp"
 	"fmt"
+	"go/ast"
 	"go/format"
+	"go/parser"
+	"go/token"
 	"os"
 	"strings"
 	"testing"
@@ -69,17 +72,46 @@ func TestCodeConstants(t *testing.T) {
 
 // A trait of one code would only be another name for that code.
 func TestTraitsAreShared(t *testing.T) {
-	for trait := report.Traits(1); trait <= report.Forecast; trait <<= 1 {
+	// Released traits that have a single code. They are exported, so they cannot be removed.
+	single := map[report.Traits]bool{report.Churn: true}
+	for bit, name := range traitNames(t) {
+		trait := report.Traits(1) << bit
 		var codes []report.Code
 		for _, e := range report.Catalogue() {
 			if e.Code.Has(trait) {
 				codes = append(codes, e.Code)
 			}
 		}
-		if len(codes) < 2 {
-			t.Errorf("trait %#x belongs to %v only", uint64(trait), codes)
+		switch {
+		case single[trait] && len(codes) != 1:
+			t.Errorf("trait %s is listed as having a single code, but has %v", name, codes)
+		case !single[trait] && len(codes) < 2:
+			t.Errorf("trait %s belongs to %v only", name, codes)
 		}
 	}
+}
+
+// traitNames reads the constants of traits.go in the order of their bits, so that no new trait is missed.
+func traitNames(t *testing.T) (names []string) {
+	t.Helper()
+	file, err := parser.ParseFile(token.NewFileSet(), "traits.go", nil, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, decl := range file.Decls {
+		if block, ok := decl.(*ast.GenDecl); ok && block.Tok == token.CONST {
+			for _, spec := range block.Specs {
+				names = append(names, spec.(*ast.ValueSpec).Names[0].Name)
+			}
+			break
+		}
+	}
+	for _, e := range report.Catalogue() {
+		if e.Traits>>len(names) != 0 {
+			t.Fatalf("%s has a trait beyond the %d in traits.go", e.Code, len(names))
+		}
+	}
+	return names
 }
 
 func TestTraitsThatImplyOthers(t *testing.T) {
