@@ -1,5 +1,5 @@
-// Package kubeletdir finds a kubelet's root directory (--root-dir), which nothing that the kubelet serves tells. Its managers keep their
-// state there.
+// Package kubeletdir finds a kubelet's root directory (--root-dir), which no kubelet endpoint reports. The CPU and Memory Manager keep their
+// checkpoints there.
 package kubeletdir
 
 import (
@@ -22,7 +22,7 @@ type Finder struct {
 	mounted      map[string]int // how many pods mount a directory as a kubelet's
 }
 
-// New takes what the node tells: its distribution, some of which set --root-dir.
+// New starts from the node's distribution, because some set --root-dir.
 func New(node *corev1.Node) *Finder {
 	f := &Finder{distribution: Usual, mounted: map[string]int{}}
 	if node == nil {
@@ -37,25 +37,24 @@ func New(node *corev1.Node) *Finder {
 	return f
 }
 
-// Add takes a pod of the node. Drivers of volumes mount the directories by which the kubelet finds them.
+// Add records the kubelet directories that a pod of the node mounts, as CSI drivers do.
 func (f *Finder) Add(pod *corev1.Pod) {
 	seen := map[string]bool{}
 	for _, v := range pod.Spec.Volumes {
 		if v.HostPath == nil {
 			continue
 		}
-		if dir := rootOf(path.Clean(v.HostPath.Path)); usable(dir) && !seen[dir] {
+		if dir := rootOf(path.Clean(v.HostPath.Path)); isSafePath(dir) && !seen[dir] {
 			seen[dir] = true
 			f.mounted[dir]++
 		}
 	}
 }
 
-// usable keeps out what a shell would not take for itself: who makes a pod chooses its paths.
-func usable(dir string) bool {
-	return path.IsAbs(dir) && len(dir) <= 200 && !strings.ContainsFunc(dir, func(r rune) bool {
-		return !('a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' || '0' <= r && r <= '9' || strings.ContainsRune("/._-", r))
-	})
+// isSafePath rejects paths with shell metacharacters: a pod's author controls its hostPaths.
+func isSafePath(dir string) bool {
+	const safe = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/._-"
+	return path.IsAbs(dir) && len(dir) <= 200 && !strings.ContainsFunc(dir, func(r rune) bool { return !strings.ContainsRune(safe, r) })
 }
 
 // rootOf is the root directory of which a path is a known part, or "".
@@ -74,16 +73,17 @@ func rootOf(mounted string) string {
 	return ""
 }
 
-// Dir is the directory, as far as can be told. What most drivers mount counts more than what the distribution does, whose own setting can
-// be changed; a driver that was installed with the usual directory on a distribution with another tells nothing.
+// Dir returns the most likely directory. The one that most drivers mount overrides the distribution's default, which users can change. On a
+// distribution with its own directory, a driver that mounts the usual one is ignored.
 func (f *Finder) Dir() string {
-	dir, most := f.distribution, 0
+	dir, maxPods := f.distribution, 0
 	for mounted, pods := range f.mounted {
-		if mounted != Usual && (pods > most || pods == most && mounted < dir) {
-			dir, most = mounted, pods
+		better := pods > maxPods || (pods == maxPods && mounted < dir)
+		if mounted != Usual && better {
+			dir, maxPods = mounted, pods
 		}
 	}
-	if f.distribution == Usual && f.mounted[Usual] >= most {
+	if f.distribution == Usual && f.mounted[Usual] >= maxPods {
 		return Usual
 	}
 	return dir
@@ -100,7 +100,7 @@ func InLog(log []byte) string {
 	if end := bytes.IndexAny(rest, "\"\\ \r\n"); end >= 0 {
 		rest = rest[:end]
 	}
-	if dir := path.Clean(string(rest)); usable(dir) {
+	if dir := path.Clean(string(rest)); isSafePath(dir) {
 		return dir
 	}
 	return ""

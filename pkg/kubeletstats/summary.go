@@ -13,7 +13,7 @@ type Summary struct {
 	Pods []PodStats `json:"pods"`
 }
 
-// use is what every level tells of.
+// use has the fields that nodes, pods and containers share.
 type use struct {
 	CPU *struct {
 		NanoCores *uint64   `json:"usageNanoCores"`
@@ -48,7 +48,7 @@ type RuntimeStats struct {
 	ContainerFs *FsStats `json:"containerFs"`
 }
 
-// RlimitStats count processes against the most there may be.
+// RlimitStats are the node's process count and PID limit.
 type RlimitStats struct {
 	Time    time.Time `json:"time"`
 	MaxPID  *int64    `json:"maxpid"`

@@ -23,11 +23,11 @@ func (p Point) At() time.Time { return time.UnixMilli(p.Millis).UTC() }
 
 // UnmarshalJSON reads a pair of seconds and a value in quotes.
 func (p *Point) UnmarshalJSON(data []byte) error {
-	inside, ok := bytes.CutPrefix(bytes.TrimSpace(data), []byte("["))
+	inside, opened := bytes.CutPrefix(bytes.TrimSpace(data), []byte("["))
 	inside, closed := bytes.CutSuffix(inside, []byte("]"))
 	at, value, pair := strings.Cut(string(inside), ",")
 	seconds, err := strconv.ParseFloat(strings.TrimSpace(at), 64)
-	if !ok || !closed || !pair || err != nil || math.Abs(seconds) > mostSeconds {
+	if isPair := opened && closed && pair; !isPair || err != nil || math.Abs(seconds) > maxSeconds {
 		return errNoPoint
 	}
 	text, err := strconv.Unquote(strings.TrimSpace(value))
@@ -42,8 +42,8 @@ func (p *Point) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-// mostSeconds is the year 9999, the last that RFC 3339 can write.
-const mostSeconds = 253402300800
+// maxSeconds is the year 9999, the last that RFC 3339 can write.
+const maxSeconds = 253402300800
 
 var errNoPoint = errors.New("a sample is not a pair of a timestamp and a string")
 
@@ -53,7 +53,7 @@ type Series struct {
 	Points []Point
 }
 
-// ServerError is what a Prometheus says of a query that it does not answer.
+// ServerError is the error that Prometheus returns for a query.
 type ServerError struct{ Type, Text string }
 
 func (e *ServerError) Error() string {
@@ -96,7 +96,7 @@ func Warning(data []byte) string {
 	return p.warning()
 }
 
-// PartialError says that a server answered with a part of what it stores.
+// PartialError reports that a server returned only part of its data.
 type PartialError struct {
 	Warning string
 	// From and Until bound the data that came; they are zero if none did.
@@ -129,7 +129,7 @@ func parseAnswer(data []byte) (series []Series, warning string, err error) {
 		if answer.Status == "error" {
 			return nil, "", &ServerError{answer.ErrorType, answer.Error}
 		}
-		return nil, "", notAnswered(data, err)
+		return nil, "", errNotPrometheus(data, err)
 	}
 	switch {
 	case answer.Status == "error":
@@ -146,8 +146,8 @@ func parseAnswer(data []byte) (series []Series, warning string, err error) {
 	return out, answer.warning(), nil
 }
 
-// notAnswered says what something is that is no JSON of a Prometheus.
-func notAnswered(data []byte, err error) error {
+// errNotPrometheus describes a response that is not Prometheus JSON.
+func errNotPrometheus(data []byte, err error) error {
 	if bytes.HasPrefix(bytes.TrimSpace(data), []byte("<")) {
 		return errors.New("the response is a web page: the URL needs a login, or is not a Prometheus API")
 	}

@@ -9,30 +9,31 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// End is one of a container's, or several that nothing tells apart.
+// End is a container's termination, or several that the data cannot separate.
 type End struct {
-	// After and At bound when it was. Where the moment itself was told both are the same.
+	// After and At bound its time. They are equal if the exact time was reported.
 	After, At time.Time
 	// Count is how often it ended in that time; reason and exit code are of the last time.
 	Count int
-	// Reason is the runtime's, such as OOMKilled or Error, "" where it was not told.
+	// Reason is the runtime's, such as OOMKilled or Error, or "" if unknown.
 	Reason string
-	// ExitCode is -1 where it was not told.
+	// ExitCode is -1 if unknown.
 	ExitCode int
-	// OOM says that the kernel's log had a kill of the container in that time.
+	// OOM is true if container_oom_events_total rose at that time.
 	OOM bool
 	// Restarted is false for a container that ended for good.
 	Restarted bool
 }
 
-// Killed says whether it was an OOM kill by what was told of it.
+// Killed reports whether it is known to be an OOM kill.
 func (e End) Killed() bool { return e.Reason == "OOMKilled" || e.OOM }
 
-// Ends are those of a container in the window. Where nobody counted its restarts they are told by its cgroups: each start makes a new one.
+// Ends returns a container's terminations in the window. Without a restart counter they are derived from its cgroups: each start creates a
+// new one.
 func (h *History) Ends(pod types.NamespacedName, container string) []End {
 	at := key{pod, container}
 	var out []End
-	var began time.Time // for the last time
+	var began time.Time // the latest start
 	restarts := h.Growths(Restarts, pod, container)
 	if first, _ := h.firstRestarts(at); first.By > 0 {
 		restarts = slices.Insert(restarts, 0, first)
@@ -42,8 +43,8 @@ func (h *History) Ends(pod types.NamespacedName, container string) []End {
 			continue
 		}
 		more := h.restarted(at, g)
-		if i := len(out) - 1; i >= 0 && exact(out[i]) && exact(more[len(more)-1]) && out[i].At.Equal(more[len(more)-1].At) {
-			// It had ended again when it was read after the start before, so that the status told of this end already.
+		if i := len(out) - 1; i >= 0 && sameExactTime(out[i], more[len(more)-1]) {
+			// The container had already terminated again at the previous scrape, so that termination got this one's status.
 			out[i] = End{After: out[i].At.Add(-h.Step), At: out[i].At, Count: out[i].Count, ExitCode: -1, Restarted: true}
 		}
 		out = append(out, more...)
@@ -55,7 +56,7 @@ func (h *History) Ends(pod types.NamespacedName, container string) []End {
 			began = e.At
 		}
 	}
-	if e, ok := h.endedForGood(at); ok && e.At.After(began) {
+	if e, ok := h.finalTermination(at); ok && e.At.After(began) {
 		out = append(out, e)
 	}
 	for _, g := range h.Growths(OOMEvents, pod, container) {
@@ -67,10 +68,12 @@ func (h *History) Ends(pod types.NamespacedName, container string) []End {
 	return out
 }
 
-// exact says whether the moment of an end was told.
-func exact(e End) bool { return e.After.Equal(e.At) }
+// sameExactTime reports whether both terminations have a reported time, and it is the same.
+func sameExactTime(a, b End) bool {
+	return a.After.Equal(a.At) && b.After.Equal(b.At) && a.At.Equal(b.At)
+}
 
-// restarted are the ends before some restarts: of the last of them the status has the reason.
+// restarted returns the terminations behind an increase of the restart counter. The status has the reason of only the last one.
 func (h *History) restarted(at key, g Growth) []End {
 	e := End{After: g.From, At: g.Until, Count: int(g.By), ExitCode: -1, Restarted: true}
 	if code, ok := h.valueAt(LastExitCode, at, g.Until); ok {
@@ -78,7 +81,7 @@ func (h *History) restarted(at key, g Growth) []End {
 	}
 	var only bool
 	e.Reason, only = h.lastReason(at, g, e.ExitCode)
-	// The end is told by a status that can be late, and the restart by the next one.
+	// The termination and the restart can appear in consecutive scrapes.
 	if finished, ok := h.momentAt(LastFinished, at, g.Until); ok && finished.After(g.From.Add(-h.Silence())) && !finished.After(g.Until) {
 		e.After, e.At = finished, finished
 	}
@@ -93,18 +96,18 @@ func (h *History) restarted(at key, g Growth) []End {
 // usualCodes go with reasons that have one.
 var usualCodes = map[string]int{"OOMKilled": 137, "Completed": 0}
 
-// lastReason is why the last of some restarts was needed; only says that all of them can have had this reason. A step in which the reason
-// changed has the former one too: it was there before, is not after, or does not go with the exit code.
+// lastReason returns the reason of the last termination in g. only reports whether all of them can have had that reason. A step in which the
+// reason changed has the old one too, which is recognized because it was set before, is unset after, or contradicts the exit code.
 func (h *History) lastReason(at key, g Growth, exitCode int) (reason string, only bool) {
 	tracks := h.tracks[LastReason][at]
-	stands := func(t Track, moment time.Time) bool {
+	isSetAt := func(t Track, moment time.Time) bool {
 		i, found := slices.BinarySearchFunc(t.Points, moment.UnixMilli(), func(p Point, at int64) int { return cmp.Compare(p.Millis, at) })
 		return found && t.Points[i].Value == 1
 	}
 	var all []string
 	rank := 0
 	for _, t := range tracks {
-		now, before, after := stands(t, g.Until), stands(t, g.From), stands(t, g.Until.Add(h.Step))
+		now, before, after := isSetAt(t, g.Until), isSetAt(t, g.From), isSetAt(t, g.Until.Add(h.Step))
 		if (now || before) && !slices.Contains(all, t.Of) {
 			all = append(all, t.Of)
 		}
@@ -131,9 +134,9 @@ func (h *History) lastReason(at key, g Growth, exitCode int) (reason string, onl
 	return reason, len(all) < 2
 }
 
-// endedForGood is the end of a container that was not started again. For a moment each that ends stands so, and so do those of a pod that is being
-// deleted.
-func (h *History) endedForGood(at key) (End, bool) {
+// finalTermination returns the termination of a container that was not restarted. A brief terminated state does not count: every restart and pod
+// deletion has one.
+func (h *History) finalTermination(at key) (End, bool) {
 	var last End
 	for _, t := range h.tracks[EndedReason][at] {
 		points := slices.DeleteFunc(slices.Clone(t.Points), func(p Point) bool { return p.Value != 1 })
@@ -153,7 +156,7 @@ func (h *History) endedForGood(at key) (End, bool) {
 	return last, last.Count > 0
 }
 
-// markOOM tells which end the kernel's kills belong to: both are told of the same moment by scrapes of their own.
+// markOOM attributes OOM events to the nearest termination. The two come from different scrapes, so their times differ.
 func (h *History) markOOM(ends []End, g Growth) {
 	nearest, apart := -1, time.Duration(0)
 	for i, e := range ends {
@@ -172,16 +175,16 @@ func (h *History) markOOM(ends []End, g Growth) {
 	}
 }
 
-// endsByCgroups takes each cgroup but the first of a pod for a restart. Where paths are not kept nothing tells them apart.
+// endsByCgroups counts each cgroup after a pod's first as a restart. It needs the id label.
 func (h *History) endsByCgroups(pod types.NamespacedName, container string) []End {
 	tracks := slices.Clone(h.tracks[CPUSeconds][key{pod, container}])
 	slices.SortFunc(tracks, func(a, b Track) int { return a.Points[0].At().Compare(b.Points[0].At()) })
 	var out []End
 	for i, t := range tracks[min(1, len(tracks)):] {
 		if path.Dir(t.Of) != path.Dir(tracks[i].Of) {
-			continue // a pod of the same name that was made anew
+			continue // a recreated pod of the same name
 		}
-		// A kubelet goes on to tell of a container that ended: it ran as long as it used a CPU.
+		// The kubelet keeps reporting a terminated container, which ran only while its CPU counter rose.
 		ran := tracks[i].Points
 		for len(ran) > 1 && ran[len(ran)-1].Value == ran[len(ran)-2].Value {
 			ran = ran[:len(ran)-1]
@@ -196,12 +199,12 @@ func (h *History) endsByCgroups(pod types.NamespacedName, container string) []En
 	return out
 }
 
-// NamesOOM says whether the runtime ever called an end of a container an OOM kill, also one before the window.
+// NamesOOM reports whether the container's last reason was ever OOMKilled, even for a kill before the window.
 func (h *History) NamesOOM(pod types.NamespacedName, container string) bool {
 	return slices.ContainsFunc(h.tracks[LastReason][key{pod, container}], func(t Track) bool { return t.Of == "OOMKilled" })
 }
 
-// valueAt is what a metric says at a moment, or soon after it, for one scrape can be late.
+// valueAt returns a metric's value at a moment, or soon after it, because a scrape can be late.
 func (h *History) valueAt(metric string, at key, moment time.Time) (float64, bool) {
 	for _, t := range h.tracks[metric][at] {
 		if p, ok := h.pointAt(t, moment); ok {
@@ -211,7 +214,7 @@ func (h *History) valueAt(metric string, at key, moment time.Time) (float64, boo
 	return 0, false
 }
 
-// labelAt is the label that tells the tracks of a metric apart, of the one that is 1 at that moment.
+// labelAt returns the distinguishing label of the track whose value is 1 at a moment.
 func (h *History) labelAt(metric string, at key, moment time.Time) string {
 	for _, t := range h.tracks[metric][at] {
 		if p, ok := h.pointAt(t, moment); ok && p.Value == 1 {
@@ -229,7 +232,7 @@ func (h *History) pointAt(t Track, moment time.Time) (Point, bool) {
 	return t.Points[i], true
 }
 
-// Evicted says when a pod was first told to be evicted, and after which reading it was not yet.
+// Evicted returns the interval in which a pod's reason became Evicted.
 func (h *History) Evicted(pod types.NamespacedName) (End, bool) {
 	for _, t := range h.tracks[PodReason][key{pod: pod}] {
 		i := slices.IndexFunc(t.Points, func(p Point) bool { return p.Value == 1 })

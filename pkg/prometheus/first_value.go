@@ -24,13 +24,14 @@ func (h *History) firstRestarts(at key) (g Growth, unplaced bool) {
 	created, createdKnown := h.momentAt(Created, key{pod: at.pod}, p.At())
 	finished, finishedKnown := h.momentAt(LastFinished, at, p.At())
 	late := p.At().After(h.From.Add(h.Step))
+	mayBeNewPod := !createdKnown && late && !h.Partial
 	switch {
 	case finishedKnown && finished.Before(h.From):
 		return Growth{}, false
 	case createdKnown && !created.Before(h.From):
 		g.From = slices.MinFunc([]time.Time{created, p.At().Add(-time.Second)}, time.Time.Compare)
 		return g, false
-	case !createdKnown && late && !h.Partial && h.looksNew(at, p, finished):
+	case mayBeNewPod && h.looksNew(at, p, finished):
 		g.From = p.At().Add(-h.Step)
 		return g, false
 	case finishedKnown && !h.awaitedRestart(at, first, finished):
@@ -66,7 +67,7 @@ func (h *History) awaitedRestart(at key, t Track, finished time.Time) bool {
 // momentAt is the value of a metric that holds a time.
 func (h *History) momentAt(metric string, at key, moment time.Time) (time.Time, bool) {
 	seconds, ok := h.valueAt(metric, at, moment)
-	if !ok || seconds <= 0 || seconds >= mostSeconds {
+	if !ok || seconds <= 0 || seconds >= maxSeconds {
 		return time.Time{}, false
 	}
 	return time.Unix(int64(seconds), 0).UTC(), true

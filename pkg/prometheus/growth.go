@@ -13,7 +13,7 @@ type Growth struct {
 	By          float64
 	// Of is the cgroup, where the server keeps its path.
 	Of string
-	// Starting says that it was of the first minutes of a cgroup.
+	// Starting is true in the first minutes of a cgroup.
 	Starting bool
 }
 
@@ -23,12 +23,11 @@ const startUp = 5 * time.Minute
 // Span is its length.
 func (g Growth) Span() time.Duration { return g.Until.Sub(g.From) }
 
-// Silence is how far apart two values of a series may lie without a gap between them, by the steps asked for and the interval of scrapes.
+// Silence is the longest time between two samples that does not count as a gap, given the step and the scrape interval.
 func (h *History) Silence() time.Duration { return max(3*h.Step, 5*time.Minute, 2*h.interval) }
 
-// Growths are those of a container's counter, or without one of the pod's cgroup, in the order of time. A counter that was set back began
-// again at 0, and so did that of a cgroup that came after another of the same container; how far one had come that was there at the
-// beginning is not known.
+// Growths returns the increases of a container's counter in chronological order, or of the pod's cgroup if container is "". A counter
+// restarts from 0 after a reset and in each new cgroup of the container. The increase before the very first sample is unknown.
 func (h *History) Growths(metric string, pod types.NamespacedName, container string) []Growth {
 	tracks := h.tracks[metric][key{pod, container}]
 	var all []int64 // moments of all tracks
@@ -64,11 +63,11 @@ func (h *History) Growths(metric string, pod types.NamespacedName, container str
 type Share struct {
 	From, Until time.Time
 	Part, Whole float64
-	// Starting says that it was of the first minutes of a container, which needs more then.
+	// Starting is true in the first minutes of a container, when its usage is higher.
 	Starting bool
 }
 
-// Ratio is 0 of nothing.
+// Ratio is Part/Whole, or 0 if Whole is 0.
 func (s Share) Ratio() float64 {
 	if s.Whole <= 0 {
 		return 0
@@ -76,7 +75,7 @@ func (s Share) Ratio() float64 {
 	return min(s.Part/s.Whole, 1)
 }
 
-// Throttled are the CFS periods that a quota cut short, of those in which something ran. Nil without a quota.
+// Throttled returns the throttled and the total CFS periods of each step. It is nil without a CPU limit.
 func (h *History) Throttled(pod types.NamespacedName, container string) []Share {
 	type between struct {
 		of          string
@@ -104,8 +103,8 @@ func (h *History) Waited(metric string, pod types.NamespacedName, container stri
 	return out
 }
 
-// Join makes shares of neighbouring times one for each cell of a window. A cell that nothing is known of has a Whole of 0: what grew while
-// nothing was read is of no moment that could be told.
+// Join resamples shares into equal cells of the window. A cell without data has a Whole of 0, because an increase across a gap cannot be
+// dated.
 func (h *History) Join(shares []Share, cells int) []Share {
 	out := make([]Share, cells)
 	width := h.Until.Sub(h.From) / time.Duration(cells)

@@ -7,27 +7,28 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// Highest is the highest value of a container in some time, or without one of the pod's cgroup; false where none is known. The value of a
-// step is that of the time before it. From a later moment than the first on it is of the container that was started then: of the one before
-// kubelets go on to tell for some minutes.
+// Highest returns a container's highest value in a time range, or that of the pod's cgroup if container is "". A sample covers the step
+// before it. If from is after the window's start, only the run that began then counts, because the kubelet keeps reporting the previous one
+// for some minutes.
 func (h *History) Highest(metric string, pod types.NamespacedName, container string, from, until time.Time) (Point, bool) {
-	var most Point
+	var highest Point
 	found := false
-	again := container != "" && from.After(h.From)
+	laterRun := container != "" && from.After(h.From)
 	for _, t := range h.tracks[metric][key{pod, container}] {
-		if again && t.Of != "" && t.Points[0].At().Before(from) {
+		if laterRun && t.Of != "" && t.Points[0].At().Before(from) {
 			continue
 		}
-		if again && t.Of == "" && until.Sub(from) > 2*h.Silence() {
+		if laterRun && t.Of == "" && until.Sub(from) > 2*h.Silence() {
 			from = from.Add(h.Silence())
 		}
 		for _, p := range t.Points {
-			if at := p.At(); !at.Before(from) && !at.After(until.Add(h.Step)) && (!found || p.Value > most.Value) {
-				most, found = p, true
+			inRange := !p.At().Before(from) && !p.At().After(until.Add(h.Step))
+			if inRange && (!found || p.Value > highest.Value) {
+				highest, found = p, true
 			}
 		}
 	}
-	return most, found
+	return highest, found
 }
 
 // Limit is that of a container for "cpu" or "memory" at a moment, as its pod's spec had it then; false where it had none or that is not known.
@@ -43,9 +44,9 @@ func (h *History) Limit(resource string, pod types.NamespacedName, container str
 		return t.Points[max(i-1, 0)].Value, true
 	}
 	if resource != "memory" {
-		quota, ok := h.valueBefore(CPUQuota, pod, container, at)
-		period, known := h.valueBefore(CPUPeriod, pod, container, at)
-		return quota / max(period, 1), ok && known && quota > 0 && period > 0
+		quota, _ := h.valueBefore(CPUQuota, pod, container, at) // 0 if unknown
+		period, _ := h.valueBefore(CPUPeriod, pod, container, at)
+		return quota / max(period, 1), quota > 0 && period > 0
 	}
 	limit, ok := h.valueBefore(MemoryLimit, pod, container, at)
 	return limit, ok && limit > 0
@@ -64,7 +65,7 @@ func (h *History) valueBefore(metric string, pod types.NamespacedName, container
 	return last.Value, found
 }
 
-// Containers of a pod that anything is told of.
+// Containers returns those of a pod that have any series.
 func (h *History) Containers(pod types.NamespacedName) []string {
 	var out []string
 	for _, metric := range []string{Restarts, ResourceLimits, WorkingSet, Anon, CPUSeconds} {
@@ -78,7 +79,7 @@ func (h *History) Containers(pod types.NamespacedName) []string {
 	return out
 }
 
-// Life is the time that one cgroup of a container was there, with what it held.
+// Life is the samples of one run of a container.
 type Life struct {
 	Points []Point
 }
@@ -107,51 +108,51 @@ func (h *History) Lives(metric string, pod types.NamespacedName, container strin
 	return out
 }
 
-// Later is the most that a life held after its start; 0 where it is not known.
+// Later is the peak after start-up, or 0 if unknown.
 func (l Life) Later() float64 {
-	most := 0.0
+	highest := 0.0
 	for _, p := range l.Points {
 		if p.At().Sub(l.Points[0].At()) > startUp {
-			most = max(most, p.Value)
+			highest = max(highest, p.Value)
 		}
 	}
-	return most
+	return highest
 }
 
 const (
-	leakParts  = 6
-	leastLeak  = 3 * time.Hour
-	leakGrowth = 1.2
+	leakParts       = 6
+	minLeakDuration = 3 * time.Hour
+	leakGrowth      = 1.2
 )
 
-// Leak is how much a life gained in an hour if it grew without end: after its first quarter, which is start-up, the least that it held grew
-// from each part of the time to the next, by a fifth in all. What is given back now and then is no leak, nor is growth that has ended.
+// Leak returns the growth per hour if the run leaks: after its first quarter, which is start-up, its minimum rises from each part of the
+// time to the next, by 20% in total. Memory that is freed periodically, or growth that has stopped, is no leak.
 func (l Life) Leak() (perHour float64, ok bool) {
 	first, last := l.Points[0].At(), l.Points[len(l.Points)-1].At()
-	if last.Sub(first) < leastLeak {
+	if last.Sub(first) < minLeakDuration {
 		return 0, false
 	}
 	begin := first.Add(last.Sub(first) / 4)
 	width := last.Sub(begin) / leakParts
-	var least [leakParts]float64
+	var floors [leakParts]float64
 	var seen [leakParts]bool
 	for _, p := range l.Points {
 		if since := p.At().Sub(begin); since >= 0 {
 			i := min(int(since/max(width, 1)), leakParts-1)
-			if !seen[i] || p.Value < least[i] {
-				least[i], seen[i] = p.Value, true
+			if !seen[i] || p.Value < floors[i] {
+				floors[i], seen[i] = p.Value, true
 			}
 		}
 	}
-	for i := range least {
-		if !seen[i] || i > 0 && least[i] <= least[i-1] {
+	for i := range floors {
+		if !seen[i] || (i > 0 && floors[i] <= floors[i-1]) {
 			return 0, false
 		}
 	}
-	grown := least[leakParts-1] - least[0]
+	grown := floors[leakParts-1] - floors[0]
 	// Growth that slows down is a cache that fills.
-	slows := least[leakParts-1]-least[leakParts/2] < (least[leakParts/2]-least[0])/2
-	if least[leakParts-1] < leakGrowth*least[0] || slows {
+	slows := floors[leakParts-1]-floors[leakParts/2] < (floors[leakParts/2]-floors[0])/2
+	if floors[leakParts-1] < leakGrowth*floors[0] || slows {
 		return 0, false
 	}
 	return grown / (width * (leakParts - 1)).Hours(), true

@@ -21,12 +21,12 @@ const (
 	IndexFile = Folder + "/queries.json"
 )
 
-// Index says who was asked what.
+// Index records the server and the queries.
 type Index struct {
 	// Server is who answered, without credentials.
 	Server string `json:"server"`
 	Window        // that was asked about
-	// Unasked says that it was read for a kill alone, so that it is no news if nothing else happened.
+	// Unasked is true if the history was read without --since, only to explain a kill.
 	Unasked bool `json:"unasked,omitempty"`
 	// Warning is why the server's list of series was incomplete.
 	Warning string  `json:"warning,omitempty"`
@@ -39,23 +39,22 @@ type key struct {
 	container string
 }
 
-// Track is one run of a counter, or of what is measured: that of one cgroup, or with one value of the label that tells series of
-// kube-state-metrics apart.
+// Track is one series of a metric: that of one cgroup, or of one value of the label that distinguishes series of kube-state-metrics.
 type Track struct {
 	// Of is the cgroup's path, or that label's value.
 	Of     string
 	Points []Point
 }
 
-// History is what was answered.
+// History is the parsed responses.
 type History struct {
 	Index
-	// Partial says that answers are missing or incomplete: what is not there may have happened all the same.
+	// Partial is true if responses are missing or incomplete, so an absent event may still have happened.
 	Partial bool
 	// interval is the time between two scrapes, or a step if that is longer.
 	interval time.Duration
 	tracks   map[string]map[key][]Track // by metric; none is without points
-	// nodes and owners by pod, where kube_pod_info tells them.
+	// infos has each pod's nodes and owners, from kube_pod_info.
 	infos map[types.NamespacedName][]info
 }
 
@@ -64,13 +63,13 @@ type info struct {
 	first, last                     Point
 }
 
-// Read reads the answers of a bundle by its paths: of the last since before until, or where these are 0 of all the time that they tell of. Nil and the error of the list where there is none; of answers that cannot be read the
-// joined errors come beside the rest.
+// Read parses the responses in a bundle, limited to the duration since before until; zero values mean the whole stored range. Without an
+// index it returns nil and the error. Otherwise it returns what is readable, with the joined errors of the rest.
 func Read(file func(string) ([]byte, error), since time.Duration, until time.Time) (*History, error) {
 	return ReadOf(file, since, until, nil)
 }
 
-// ReadOf is Read with the UIDs of the pods that exist, which tell them from pods of the same name in other clusters.
+// ReadOf is Read with the UIDs of the current pods, which distinguish them from pods of the same name in other clusters.
 func ReadOf(file func(string) ([]byte, error), since time.Duration, until time.Time, live map[types.UID]bool) (*History, error) {
 	data, err := file(IndexFile)
 	if err != nil {
@@ -98,7 +97,7 @@ func ReadOf(file func(string) ([]byte, error), since time.Duration, until time.T
 		return nil, fmt.Errorf("the stored data begin at %s, after the requested time range", h.From.Format(time.RFC3339))
 	}
 	all, unread := h.answers(file)
-	all, ambiguous := withoutNamesakes(all, live, h.Step)
+	all, ambiguous := withoutOtherClusters(all, live, h.Step)
 	h.Partial = unread != nil || ambiguous != nil
 	found := map[string]map[key]map[string][]Point{}
 	for _, s := range all {
@@ -123,8 +122,8 @@ func ReadOf(file func(string) ([]byte, error), since time.Duration, until time.T
 func isCounter(metric string) bool { return strings.HasSuffix(metric, "_total") }
 
 // answers are the series of pods in all answers, cut to the window. The error says what is missing.
-func (h *History) answers(file func(string) ([]byte, error)) ([]answered, error) {
-	var all []answered
+func (h *History) answers(file func(string) ([]byte, error)) ([]podSeries, error) {
+	var all []podSeries
 	var errs []error
 	part := PartialError{Warning: h.Warning}
 	for i := range h.Queries {
@@ -150,7 +149,7 @@ func (h *History) answers(file func(string) ([]byte, error)) ([]answered, error)
 			if pod.Name == "" || len(s.Points) == 0 || q.Labels.ofScraped(s.Labels) {
 				continue
 			}
-			all = append(all, answered{s, q, pod})
+			all = append(all, podSeries{s, q, pod})
 			if first := s.Points[0].At(); part.From.IsZero() || first.Before(part.From) {
 				part.From = first
 			}
@@ -168,21 +167,22 @@ func (h *History) answers(file func(string) ([]byte, error)) ([]answered, error)
 // reasons are those that are read, as Kubernetes spells them: Azure's store does not keep the case of labels.
 var reasons = []string{"OOMKilled", "Completed", "Error", "StartError", "ContainerCannotRun", "Evicted"}
 
-// apart is the label by which series of one metric are told apart.
-var apart = map[string]string{LastReason: "reason", EndedReason: "reason", PodReason: "reason", ResourceLimits: "resource"}
+// trackLabel maps a metric to the label that distinguishes its series.
+var trackLabel = map[string]string{LastReason: "reason", EndedReason: "reason", PodReason: "reason", ResourceLimits: "resource"}
 
-func (h *History) add(found map[string]map[key]map[string][]Point, s answered) {
+func (h *History) add(found map[string]map[key]map[string][]Point, s podSeries) {
 	q := s.query
 	at := key{s.pod, s.Labels[q.Labels.Container]}
 	isState := strings.HasPrefix(q.Metric, "kube_")
-	if sandbox := at.container == "POD" || !isState && at.container == "" && s.Labels["name"] != ""; sandbox {
+	unnamedSandbox := !isState && at.container == "" && s.Labels["name"] != ""
+	if at.container == "POD" || unnamedSandbox {
 		return
 	}
 	if q.Metric == Created {
 		at.container = "" // that of kube-state-metrics itself, if any
 	}
 	of := s.Labels["id"]
-	if label, ok := apart[q.Metric]; ok {
+	if label, ok := trackLabel[q.Metric]; ok {
 		of = s.Labels[label]
 		if i := slices.IndexFunc(reasons, func(reason string) bool { return strings.EqualFold(reason, of) }); i >= 0 {
 			of = reasons[i]
@@ -218,7 +218,7 @@ func inOrder(points []Point) []Point {
 	return slices.CompactFunc(points, func(a, b Point) bool { return a.Millis == b.Millis })
 }
 
-// Pods are all that the answers tell of.
+// Pods returns all pods that have a series.
 func (h *History) Pods() []types.NamespacedName {
 	seen := map[types.NamespacedName]bool{}
 	for _, byKey := range h.tracks {
@@ -229,7 +229,7 @@ func (h *History) Pods() []types.NamespacedName {
 	return slices.SortedFunc(maps.Keys(seen), func(a, b types.NamespacedName) int { return strings.Compare(a.String(), b.String()) })
 }
 
-// Seen says for each of so many cells of the window whether anything is known of a pod in it.
+// Seen divides the window into cells, and reports for each whether the pod has any sample in it.
 func (h *History) Seen(pod types.NamespacedName, cells int) []bool {
 	out := make([]bool, cells)
 	width := h.Until.Sub(h.From) / time.Duration(cells)
@@ -240,7 +240,7 @@ func (h *History) Seen(pod types.NamespacedName, cells int) []bool {
 			}
 			for _, t := range tracks {
 				for _, p := range t.Points {
-					// A point tells of the step before it.
+					// A sample covers the step before it.
 					if i := int((p.At().Sub(h.From) - 1) / width); i >= 0 && i < cells {
 						out[i] = true
 					}
@@ -251,7 +251,7 @@ func (h *History) Seen(pod types.NamespacedName, cells int) []bool {
 	return out
 }
 
-// Last is the last moment that anything is told of a pod.
+// Last is the time of a pod's last sample.
 func (h *History) Last(pod types.NamespacedName) time.Time {
 	last := h.From
 	for _, byKey := range h.tracks {
@@ -266,7 +266,7 @@ func (h *History) Last(pod types.NamespacedName) time.Time {
 	return last
 }
 
-// Node is the one that a pod was on last, "" where that is not told.
+// Node is the pod's last node, or "" if unknown.
 func (h *History) Node(pod types.NamespacedName) string { return h.NodeAt(pod, h.Until) }
 
 // NodeAt is the one that a pod of this name was on at a moment.
@@ -280,7 +280,7 @@ func (h *History) NodeAt(pod types.NamespacedName, at time.Time) string {
 	return node
 }
 
-// Tells says whether a metric is stored of the pod or a container of it.
+// Tells reports whether the pod or one of its containers has a series of the metric.
 func (h *History) Tells(metric string, pod types.NamespacedName) bool {
 	for at := range h.tracks[metric] {
 		if at.pod == pod {

@@ -61,7 +61,7 @@ type NodePoolCounts struct {
 	PeakNodes, MeanNodes float64
 }
 
-// ErrNoKarpenter says that a server stores none of Karpenter's metrics.
+// ErrNoKarpenter is returned if a server has none of Karpenter's metrics.
 var ErrNoKarpenter = errors.New("it has no Karpenter metrics in that time range")
 
 // ReadKarpenter reads the answers of a bundle, like [Read]. A missing answer is an error, because a rate without it would be wrong.

@@ -1,5 +1,5 @@
-// Package prometheus says what a Prometheus, or what speaks its API, is asked about the past of pods, and reads what it answered: when
-// containers ended and why, how long they were throttled, what they held. It is pure: text in, values out.
+// Package prometheus builds the PromQL queries for the history of pods, and parses the responses: terminations and their reasons,
+// throttling, and memory usage. It does no I/O.
 package prometheus
 
 // Names of the series that are asked for, as kubelets and kube-state-metrics write them.
@@ -35,18 +35,18 @@ type Metric struct {
 	Name string
 	// Highest asks for the highest value of each step: a peak between two steps counts. Of others the last one is asked for.
 	Highest bool
-	// As is the metric that it stands beside: kube-state-metrics counts init containers apart.
+	// As is the metric that the result is merged into: kube-state-metrics has separate metrics for init containers.
 	As string
 	// peak has the server reduce each container to one value for each step; see [PeakMetrics].
 	peak bool
 }
 
-// PeerMetrics tell what pods need, and whether they were killed.
+// PeerMetrics show the memory usage and kills of a pod's peers.
 func PeerMetrics() []Metric {
 	return []Metric{{Name: Restarts}, {Name: LastReason}, {Name: Anon, Highest: true}}
 }
 
-// Metrics are all that a pod's past is told by.
+// Metrics are all that a pod's history uses.
 func Metrics() []Metric {
 	return []Metric{
 		{Name: Restarts},

@@ -11,8 +11,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// answered is a series with the query that returned it. It has points, and names a pod.
-type answered struct {
+// podSeries is a series with the query that returned it. It has points, and names a pod.
+type podSeries struct {
 	Series
 	query *Query
 	pod   types.NamespacedName
@@ -38,10 +38,10 @@ type incarnation struct {
 	labels      map[string]string
 }
 
-// withoutNamesakes drops the series of other clusters. A cluster never has two pods of one name at once, so a pod that overlaps a
-// live one is elsewhere, and so is whatever has the labels that set it apart. If no live pod tells which is meant, all pods of that name
-// are dropped and the error says so.
-func withoutNamesakes(all []answered, live map[types.UID]bool, step time.Duration) ([]answered, error) {
+// withoutOtherClusters drops the series of other clusters. A cluster never has two pods of one name at once, so a pod that overlaps a live one
+// is in another cluster, and so is every series with the labels that distinguish it. Without a live pod to decide, all pods of that name are
+// dropped with an error.
+func withoutOtherClusters(all []podSeries, live map[types.UID]bool, step time.Duration) ([]podSeries, error) {
 	const lingers = 10 * time.Minute // a kubelet reports a container for some minutes after its end
 	foreign, foreignLabels, ambiguous := map[types.UID]bool{}, map[[2]string]bool{}, map[types.NamespacedName][]string{}
 	for pod, list := range incarnations(all) {
@@ -73,7 +73,7 @@ func withoutNamesakes(all []answered, live map[types.UID]bool, step time.Duratio
 	if len(foreign)+len(ambiguous) == 0 {
 		return all, nil
 	}
-	all = slices.DeleteFunc(all, func(s answered) bool {
+	all = slices.DeleteFunc(all, func(s podSeries) bool {
 		uid := uidOf(s.Labels)
 		for label, value := range s.Labels {
 			if foreignLabels[[2]string{label, value}] && !live[uid] {
@@ -92,9 +92,9 @@ func withoutNamesakes(all []answered, live map[types.UID]bool, step time.Duratio
 }
 
 // incarnations are the pods of each name in the order of their start, by kube-state-metrics if it is stored and otherwise by cgroups.
-func incarnations(all []answered) map[types.NamespacedName][]*incarnation {
+func incarnations(all []podSeries) map[types.NamespacedName][]*incarnation {
 	metric := CPUSeconds
-	if slices.ContainsFunc(all, func(s answered) bool { return s.query.Metric == Restarts && s.Labels["uid"] != "" }) {
+	if slices.ContainsFunc(all, func(s podSeries) bool { return s.query.Metric == Restarts && s.Labels["uid"] != "" }) {
 		metric = Restarts
 	}
 	byName, byUID := map[types.NamespacedName][]*incarnation{}, map[types.UID]*incarnation{}

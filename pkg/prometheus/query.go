@@ -10,18 +10,18 @@ import (
 )
 
 const (
-	// mostSteps bounds the points of a series. A strip of time has far fewer cells, and what matters between two steps is asked for too.
-	mostSteps = 720
-	// leastStep is no shorter than most scrape intervals: a shorter one would find nothing in many steps.
-	leastStep = time.Minute
+	// maxSteps bounds the points of a series. A strip of time has far fewer cells, and what matters between two steps is asked for too.
+	maxSteps = 720
+	// minStep is no shorter than most scrape intervals: a shorter one would find nothing in many steps.
+	minStep = time.Minute
 	// longestPage bounds the time that one query reads, as long ones time out.
 	longestPage = 48 * time.Hour
-	mostPages   = 16
+	maxPages    = 16
 )
 
 // steps are the widths that a window is divided into.
 var steps = []time.Duration{
-	leastStep, 2 * time.Minute, 5 * time.Minute, 10 * time.Minute, 15 * time.Minute, 30 * time.Minute,
+	minStep, 2 * time.Minute, 5 * time.Minute, 10 * time.Minute, 15 * time.Minute, 30 * time.Minute,
 	time.Hour, 2 * time.Hour, 6 * time.Hour, 12 * time.Hour, 24 * time.Hour,
 }
 
@@ -34,13 +34,13 @@ type Window struct {
 
 // NewWindow ends at until and is at least so long as asked for.
 func NewWindow(until time.Time, length time.Duration) Window {
-	return windowOf(until, length, mostSteps)
+	return windowOf(until, length, maxSteps)
 }
 
-func windowOf(until time.Time, length time.Duration, most int) Window {
+func windowOf(until time.Time, length time.Duration, stepLimit int) Window {
 	step := steps[len(steps)-1]
 	for _, s := range steps {
-		if length <= time.Duration(most)*s {
+		if length <= time.Duration(stepLimit)*s {
 			step = s
 			break
 		}
@@ -53,7 +53,7 @@ func windowOf(until time.Time, length time.Duration, most int) Window {
 // pages are the window in parts that one query each reads.
 func (w Window) pages() []Window {
 	whole := int(w.Until.Sub(w.From) / w.Step)
-	each := max(1, int(longestPage/w.Step), (whole+mostPages-1)/mostPages)
+	each := max(1, int(longestPage/w.Step), (whole+maxPages-1)/maxPages)
 	var out []Window
 	for first := 0; first < whole; first += each {
 		last := min(first+each, whole)
@@ -62,7 +62,7 @@ func (w Window) pages() []Window {
 	return out
 }
 
-// Labels are what a server calls the labels that pods are found by.
+// Labels are the names of the labels that identify a container on a server.
 type Labels struct {
 	Namespace string `json:"namespace"`
 	Pod       string `json:"pod"`
@@ -72,7 +72,7 @@ type Labels struct {
 var (
 	// UsualLabels are those of kubelets and of kube-state-metrics.
 	UsualLabels = Labels{"namespace", "pod", "container"}
-	// ExportedLabels are those that Prometheus makes of them where the scraped pod's own stand in the way.
+	// ExportedLabels are their names after Prometheus has resolved a conflict with the scraped pod's own labels.
 	ExportedLabels = Labels{"exported_namespace", "exported_pod", "exported_container"}
 	// OldLabels are those of kubelets before 1.16, which some still relabel to.
 	OldLabels = Labels{"namespace", "pod_name", "container_name"}
@@ -85,7 +85,7 @@ type Subject struct {
 	Pods string
 	// Match are further matchers as PromQL has them, such as cluster="prod".
 	Match []string
-	// Peers says that they are asked about only for what pods made alike need.
+	// Peers is true for pods that are read only to compare with others of their workload.
 	Peers bool
 }
 
@@ -110,7 +110,7 @@ func (s Subject) selector(l Labels) string {
 type Query struct {
 	// File has the answer, beside the list of queries.
 	File string `json:"file"`
-	// Metric is what the answer tells, by the name that containers have it by.
+	// Metric is the name under which the result is stored, see [Metric.As].
 	Metric string `json:"metric"`
 	Query  string `json:"query"`
 	// StepSeconds is the time between two points.
@@ -166,7 +166,7 @@ func (m Metric) Probe(s Subject, l Labels, w Window) Query {
 	}
 }
 
-// Range are the first and the last moment that the query is evaluated at: each tells of the step that it ends.
+// Range returns the first and last evaluation time of the query. Each covers the step before it.
 func (q Query) Range() (start, end time.Time) {
 	return q.From.Add(time.Duration(q.StepSeconds) * time.Second), q.Until
 }

@@ -13,7 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// KnownLabels are what servers call the labels of pods, those first that tell of a pod where it has several.
+// KnownLabels are the supported label names, in order of precedence for a series that has several.
 func KnownLabels() []Labels { return []Labels{ExportedLabels, UsualLabels, OldLabels} }
 
 // All selects each metric that is asked for.
@@ -25,17 +25,20 @@ func (s Subject) All(l Labels) string {
 	return strings.Replace(s.selector(l), "{", "{__name__=~"+strconv.Quote(strings.Join(names, "|"))+",", 1)
 }
 
-// ofScraped says of labels under these names that they are those of the pod that was scraped, such as kube-state-metrics, and others tell of whom
-// the series is.
+// ofScraped reports whether these labels name the scraped pod, such as kube-state-metrics, while exported_* labels name the series' real
+// pod.
 func (l Labels) ofScraped(labels map[string]string) bool {
 	return l != ExportedLabels && labels[ExportedLabels.Pod] != ""
 }
 
-// Matcher says whether labels are of one of the subject's pods.
+// Matcher returns a function that reports whether a series belongs to one of the subject's pods.
 func (s Subject) Matcher() func(labels map[string]string, l Labels) bool {
 	pods, err := regexp.Compile("^(?:" + s.Pods + ")$")
 	return func(labels map[string]string, l Labels) bool {
-		return err == nil && !l.ofScraped(labels) && labels[l.Namespace] == s.Namespace && pods.MatchString(labels[l.Pod])
+		if err != nil || l.ofScraped(labels) {
+			return false
+		}
+		return labels[l.Namespace] == s.Namespace && pods.MatchString(labels[l.Pod])
 	}
 }
 
@@ -52,7 +55,7 @@ func ParseSeries(data []byte) ([]map[string]string, error) {
 	case answer.Status == "error":
 		return nil, &ServerError{answer.ErrorType, answer.Error}
 	case err != nil:
-		return nil, notAnswered(data, err)
+		return nil, errNotPrometheus(data, err)
 	case answer.Status != "success":
 		return nil, errors.New("not a Prometheus response")
 	}
@@ -62,8 +65,8 @@ func ParseSeries(data []byte) ([]map[string]string, error) {
 // clusterLabel matches the usual names of a label that tells clusters apart.
 var clusterLabel = regexp.MustCompile(`^(?:\w+_)?cluster(?:_?id|_?name)?$`)
 
-// OneCluster are matchers that leave the series of one cluster, where a server holds several: that of the pods with these UIDs. The error
-// names the clusters where nothing tells which is meant.
+// OneCluster returns matchers for the cluster that has the pods with these UIDs, if the server stores several. If that is ambiguous, the
+// error lists the clusters.
 func OneCluster(series []map[string]string, uids map[types.UID]bool) ([]string, error) {
 	labels := map[string]bool{}
 	for _, s := range series {
@@ -83,7 +86,8 @@ func OneCluster(series []map[string]string, uids map[types.UID]bool) ([]string, 
 				continue
 			}
 			all[value] = true
-			if uid := s["uid"]; uid != "" && uids[types.UID(uid)] || inPath(s["id"], uids) {
+			hasOwnUID := s["uid"] != "" && uids[types.UID(s["uid"])]
+			if hasOwnUID || inPath(s["id"], uids) {
 				ours[value] = true
 			}
 		}
@@ -101,7 +105,7 @@ func OneCluster(series []map[string]string, uids map[types.UID]bool) ([]string, 
 	return nil, nil
 }
 
-// inPath says whether the path of a cgroup names one of the pods.
+// inPath reports whether a cgroup path contains one of the UIDs.
 func inPath(id string, uids map[types.UID]bool) bool {
 	if id == "" {
 		return false

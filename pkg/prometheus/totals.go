@@ -10,17 +10,17 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// Total is what a container did in a time that is over. What is not stored of it is NaN, or nil.
+// Total is a container's usage and restarts over a past time range. Missing values are NaN or nil.
 type Total struct {
 	Pod       types.NamespacedName
 	Container string
-	// Restarts are ends that were followed by a start, Kills those of them for want of memory, as far as it was told.
+	// Restarts counts the terminations that were followed by a start, and Kills the known OOM kills.
 	Restarts, Kills *uint64
-	// Throttled are periods that a quota cut short, of Periods; CPUSeconds were used and CPUWaited waited in the time of the same name.
+	// Throttled of Periods CFS periods were throttled. CPUSeconds were used in CPUTime seconds, and CPUWaited spent waiting in WaitedTime.
 	Throttled, Periods    float64
 	CPUSeconds, CPUTime   float64
 	CPUWaited, WaitedTime float64
-	// Memory is the most that it held, of Limit.
+	// Memory is the peak working set, and Limit the last memory limit.
 	Memory, Limit float64
 	// Partial says that there may have been more restarts and kills.
 	Partial bool
@@ -37,7 +37,7 @@ func TotalMetrics() []Metric {
 	var out []Metric
 	for _, name := range totalMetrics {
 		for _, m := range Metrics() {
-			if m.Name == name || name == Created && m.As == name {
+			if m.Name == name || (name == Created && m.As == name) {
 				out = append(out, m)
 			}
 		}
@@ -107,7 +107,7 @@ func (t *Total) add(h *History, at key) {
 func (w Window) Days() []Window {
 	step := 30 * time.Minute
 	if w.Until.Sub(w.From) < 12*step {
-		step = cmp.Or(w.Step, leastStep)
+		step = cmp.Or(w.Step, minStep)
 	}
 	var out []Window
 	for from := w.From; from.Before(w.Until); {

@@ -11,48 +11,48 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// CensusFile is where a bundle has the census of pods that it holds a part of.
+// CensusFile is the census in a bundle that has only some of the counted pods.
 const CensusFile = "cluster/census.json"
 
 const (
-	// MostJudged is how many pods of a look are kept, by which the others are judged.
+	// MostJudged is how many example pods of each Look are kept and analyzed.
 	MostJudged = 2
-	// mostLooks bounds a census: of more looks those stay that most pods have.
-	mostLooks = 2000
+	// maxLooks bounds a census. Beyond it, the Looks with the most pods are kept.
+	maxLooks = 2000
 )
 
-// Census counts the pods of a cluster. Of those that look ill it tells apart which workload they are of and all that their status
-// says of a cause, and keeps the names of a few of each look; of the others it has nothing but their number.
+// Census counts the pods of a cluster. It groups the unhealthy ones by workload and symptoms, and keeps a few examples of each group.
+// Healthy pods are only counted.
 type Census struct {
 	// Of is the selection that was counted, in words.
 	Of    string  `json:"of"`
 	Pods  int     `json:"pods"`
 	Looks []*Look `json:"looks"`
-	// Partial says that there may be more pods: not all could be listed.
+	// Partial is true if the list of pods was incomplete.
 	Partial bool `json:"partial,omitempty"`
-	// Left are ill pods whose looks were too many to keep.
+	// Left counts the unhealthy pods whose Looks exceeded the limit.
 	Left int `json:"left,omitempty"`
 
-	// At is the moment of the data; a pod that should be gone by then is ill too.
+	// At is the time of the data. A pod that is still terminating well past its deletionTimestamp is unhealthy too.
 	At time.Time `json:"-"`
 
 	byKey map[string]*Look
-	// done are Jobs of which a pod has succeeded: those that failed before were tried again.
+	// done has the Jobs with a succeeded pod, whose earlier failures were retried.
 	done map[Subject]bool
 }
 
-// Look is how pods of one workload look that look the same.
+// Look is a group of one workload's pods that have the same symptoms.
 type Look struct {
 	Of   Subject `json:"of"`
 	Pods int     `json:"pods"`
-	// Down are those of them that do not serve, and that nothing has replaced.
+	// Down counts those that are unavailable and have not been replaced.
 	Down int `json:"down,omitempty"`
 	// On is how many of them are on each node.
 	On map[string]int `json:"on,omitempty"`
 	// Since is the earliest moment, and Last the latest, at which their status shows it.
 	Since time.Time `json:"since,omitzero"`
 	Last  time.Time `json:"last,omitzero"`
-	// Judged are the names of the pods that speak for the others, the worst first.
+	// Judged names the example pods, the least healthy first.
 	Judged []string `json:"judged"`
 
 	key    string
@@ -82,12 +82,12 @@ func SubjectOf(pod *metav1.ObjectMeta) Subject {
 	return Subject{"Pod", pod.Namespace, pod.Name}
 }
 
-// Count takes one more pod in. It is held, and must not change, if others may be judged by it.
+// Count adds a pod. held is true if the census keeps it as an example; the caller must not change it then.
 func (c *Census) Count(pod *corev1.Pod) (held bool) {
 	c.Pods++
 	health := HealthOf(pod)
 	of := SubjectOf(&pod.ObjectMeta)
-	overdue := pod.DeletionTimestamp != nil && c.At.Sub(pod.DeletionTimestamp.Time) > late
+	overdue := pod.DeletionTimestamp != nil && c.At.Sub(pod.DeletionTimestamp.Time) > terminationSlack
 	if health.Well() && !overdue {
 		if pod.Status.Phase == corev1.PodSucceeded && of.Kind == Job.Kind {
 			if c.done == nil {
@@ -97,7 +97,7 @@ func (c *Census) Count(pod *corev1.Pod) (held bool) {
 		}
 		return false
 	}
-	key := strings.Join([]string{of.Kind, of.Namespace, of.Name, signs(pod)}, "\x00")
+	key := strings.Join([]string{of.Kind, of.Namespace, of.Name, symptomKey(pod)}, "\x00")
 	look := c.byKey[key]
 	if look == nil {
 		if c.byKey == nil {
@@ -108,13 +108,13 @@ func (c *Census) Count(pod *corev1.Pod) (held bool) {
 		c.Looks = append(c.Looks, look)
 	}
 	look.Pods++
-	if down(pod, c.At) {
+	if isUnavailable(pod, c.At) {
 		look.Down++
 	}
 	if node := pod.Spec.NodeName; node != "" {
 		look.On[node]++
 	}
-	since, last := shown(pod)
+	since, last := problemTimes(pod)
 	if overdue {
 		since, last = pod.DeletionTimestamp.Time, c.At
 	}
@@ -129,13 +129,13 @@ func (c *Census) Count(pod *corev1.Pod) (held bool) {
 		look.judged = slices.Insert(look.judged, i, kept{health, pod})
 		look.judged = look.judged[:min(len(look.judged), MostJudged)]
 	}
-	if len(c.Looks) > 2*mostLooks {
+	if len(c.Looks) > 2*maxLooks {
 		c.Close()
 	}
 	return held
 }
 
-// Close puts the looks in order, the worst first, and leaves out those that are too many.
+// Close sorts the Looks, the worst first, and drops those beyond the limit.
 func (c *Census) Close() {
 	c.Looks = slices.DeleteFunc(c.Looks, func(l *Look) bool {
 		retried := c.done[l.Of] && l.judged[0].pod.Status.Phase != corev1.PodSucceeded
@@ -147,13 +147,13 @@ func (c *Census) Close() {
 	worse := func(a, b *Look) int {
 		return cmp.Or(a.judged[0].health.Compare(b.judged[0].health), strings.Compare(a.key, b.key))
 	}
-	// Those stay that many pods have.
+	// Keep those with the most pods.
 	slices.SortFunc(c.Looks, func(a, b *Look) int { return cmp.Or(cmp.Compare(b.Pods, a.Pods), worse(a, b)) })
-	for _, look := range c.Looks[min(len(c.Looks), mostLooks):] {
+	for _, look := range c.Looks[min(len(c.Looks), maxLooks):] {
 		c.Left += look.Pods
 		delete(c.byKey, look.key)
 	}
-	c.Looks = slices.Clip(c.Looks[:min(len(c.Looks), mostLooks)])
+	c.Looks = slices.Clip(c.Looks[:min(len(c.Looks), maxLooks)])
 	slices.SortFunc(c.Looks, worse)
 	for _, look := range c.Looks {
 		look.Judged = nil
@@ -163,7 +163,7 @@ func (c *Census) Close() {
 	}
 }
 
-// Kept are the pods by which the others are judged, first the worst of each look.
+// Kept returns the example pods, starting with the worst of each Look.
 func (c *Census) Kept() []*corev1.Pod {
 	var out []*corev1.Pod
 	for i := range MostJudged {
@@ -176,11 +176,12 @@ func (c *Census) Kept() []*corev1.Pod {
 	return out
 }
 
-// signs are what a pod's status says of a cause, without what differs between pods of the same fate: times, counts and addresses.
-func signs(pod *corev1.Pod) string {
+// symptomKey is a key made of a pod's status, without what differs between pods with the same problem: times, counts and addresses.
+func symptomKey(pod *corev1.Pod) string {
 	parts := []string{string(pod.Status.Phase), pod.Status.Reason}
 	for _, c := range pod.Status.Conditions {
-		if c.Status != corev1.ConditionTrue && (c.Type == corev1.PodScheduled || c.Type == corev1.PodReady) || c.Type == corev1.DisruptionTarget {
+		unmet := isProgressCondition(c) && c.Status != corev1.ConditionTrue
+		if unmet || c.Type == corev1.DisruptionTarget {
 			parts = append(parts, string(c.Type), c.Reason)
 		}
 	}
@@ -193,7 +194,7 @@ func signs(pod *corev1.Pod) string {
 			switch {
 			case s.State.Waiting != nil && s.State.Waiting.Reason == "CrashLoopBackOff": // which its last end explains
 			case s.State.Waiting != nil:
-				state = s.State.Waiting.Reason + " " + cause(s.State.Waiting.Message, pod)
+				state = s.State.Waiting.Reason + " " + normalizedMessage(s.State.Waiting.Message, pod)
 			case s.State.Terminated != nil:
 				state = ended(s.State.Terminated)
 			case !s.Ready:
@@ -211,16 +212,21 @@ func signs(pod *corev1.Pod) string {
 	return strings.Join(parts, "\x00")
 }
 
-// forgotten is how long ago a pod without a controller may have failed until nobody waits for it.
-const forgotten = 24 * time.Hour
+// isProgressCondition reports whether the condition is True in a healthy pod.
+func isProgressCondition(c corev1.PodCondition) bool {
+	return c.Type == corev1.PodScheduled || c.Type == corev1.PodReady
+}
 
-// late is how long after its grace period a pod may be there: the kubelet needs a moment to end it.
-const late = 2 * time.Minute
+// failedPodRelevance is how long a failed bare pod counts as unavailable.
+const failedPodRelevance = 24 * time.Hour
 
-// cause is what a message says but for what differs between pods of the same fate: numbers, hashes and their own names.
-func cause(message string, pod *corev1.Pod) string {
-	const most = 200
-	message = strings.ReplaceAll(message[:min(len(message), 4*most)], pod.Name, "")
+// terminationSlack is how long a pod may outlast its grace period: the kubelet needs time to stop it.
+const terminationSlack = 2 * time.Minute
+
+// normalizedMessage strips from a message what differs between pods with the same problem: numbers, hashes and the pod's name.
+func normalizedMessage(message string, pod *corev1.Pod) string {
+	const maxBytes = 200
+	message = strings.ReplaceAll(message[:min(len(message), 4*maxBytes)], pod.Name, "")
 	var words []string
 	for _, word := range strings.Fields(message) {
 		if !strings.ContainsAny(word, "0123456789") {
@@ -228,27 +234,27 @@ func cause(message string, pod *corev1.Pod) string {
 		}
 	}
 	message = strings.Join(words, " ")
-	return message[:min(len(message), most)]
+	return message[:min(len(message), maxBytes)]
 }
 
 func ended(t *corev1.ContainerStateTerminated) string {
 	return t.Reason + strconv.Itoa(int(t.ExitCode))
 }
 
-// down says whether a pod should serve and does not. One that has failed was replaced, if it has a controller.
-func down(pod *corev1.Pod, at time.Time) bool {
+// isUnavailable reports whether a pod should be serving and is not. A failed pod with a controller has been replaced.
+func isUnavailable(pod *corev1.Pod, at time.Time) bool {
 	switch pod.Status.Phase {
 	case corev1.PodSucceeded:
 		return false
 	case corev1.PodFailed:
-		_, last := shown(pod)
-		return metav1.GetControllerOfNoCopy(pod) == nil && at.Sub(last) < forgotten
+		_, last := problemTimes(pod)
+		return metav1.GetControllerOfNoCopy(pod) == nil && at.Sub(last) < failedPodRelevance
 	}
 	return pod.DeletionTimestamp == nil && !ready(pod)
 }
 
-// shown are the first and the last moment at which a pod's status shows that it is ill.
-func shown(pod *corev1.Pod) (since, last time.Time) {
+// problemTimes returns the first and last time at which a pod's status shows a problem.
+func problemTimes(pod *corev1.Pod) (since, last time.Time) {
 	take := func(at time.Time) {
 		if at.IsZero() {
 			return
@@ -261,7 +267,8 @@ func shown(pod *corev1.Pod) (since, last time.Time) {
 		}
 	}
 	for _, c := range pod.Status.Conditions {
-		if c.Status == corev1.ConditionFalse && (c.Type == corev1.PodScheduled || c.Type == corev1.PodReady) || c.Type == corev1.DisruptionTarget {
+		failed := isProgressCondition(c) && c.Status == corev1.ConditionFalse
+		if failed || c.Type == corev1.DisruptionTarget {
 			take(c.LastTransitionTime.Time)
 		}
 	}

@@ -69,7 +69,7 @@ func TestCensusKeepsCompletedPodThatLostAProcess(t *testing.T) {
 
 func TestCensusIsBounded(t *testing.T) {
 	var c Census
-	for i := range 3 * mostLooks {
+	for i := range 3 * maxLooks {
 		reason := "Evicted"
 		if i%2 == 0 {
 			reason = ""
@@ -81,7 +81,7 @@ func TestCensusIsBounded(t *testing.T) {
 		c.Count(&corev1.Pod{Status: status, ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: fmt.Sprintf("p-%05d", i)}})
 	}
 	c.Close()
-	if len(c.Looks) != mostLooks || c.Left != 2*mostLooks || c.Looks[0].Judged[0] != "p-00001" {
+	if len(c.Looks) != maxLooks || c.Left != 2*maxLooks || c.Looks[0].Judged[0] != "p-00001" {
 		t.Errorf("%d looks, %d left, first %v", len(c.Looks), c.Left, c.Looks[0].Judged)
 	}
 }

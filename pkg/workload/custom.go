@@ -2,8 +2,8 @@ package workload
 
 import "strings"
 
-// Custom is the kind of any other controller of pods, such as an operator's. Only the pods' owner references tell of it, so it has
-// neither a group nor a resource. Its name is in lower case, and so differs from a built-in kind of the same name.
+// Custom is the kind of any other controller of pods, such as an operator's. It is known only from owner references, so it has neither a
+// group nor a resource. Its name is in lower case, and so differs from a built-in kind of the same name.
 func Custom(name string) Kind {
 	name = strings.ToLower(name)
 	return Kind{Kind: name, short: []string{name}}

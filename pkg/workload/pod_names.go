@@ -11,14 +11,14 @@ import (
 const (
 	// generated are the characters of the names and hashes that controllers make.
 	generated = "[bcdfghjklmnpqrstvwxz2456789]"
-	// wholeName is how much of a workload's name stands in those of its pods in any case: what is longer than 63 in all is cut.
-	wholeName = 46
+	// maxUntruncatedName is the length of a workload's name that its pods' names always include. Longer ones may be truncated to fit 63 characters.
+	maxUntruncatedName = 46
 )
 
 // PodNames is a regular expression of the names that a workload's pods have and had, those of pods that are gone included.
 func PodNames(ref Ref) string {
-	if len(ref.Name) > wholeName {
-		return regexp.QuoteMeta(ref.Name[:wholeName]) + ".+"
+	if len(ref.Name) > maxUntruncatedName {
+		return regexp.QuoteMeta(ref.Name[:maxUntruncatedName]) + ".+"
 	}
 	name := regexp.QuoteMeta(ref.Name)
 	switch ref.Kind.Kind {
@@ -34,7 +34,7 @@ func PodNames(ref Ref) string {
 	return name + "-" + generated + "{5}"
 }
 
-// PeerNames is a regular expression of the names of pods that were made like one, it included; "" where it has none.
+// PeerNames is a regular expression for the names of all pods of a pod's workload, or "" if it has no such controller.
 func PeerNames(pod *metav1.ObjectMeta) string {
 	owner := metav1.GetControllerOf(pod)
 	if owner == nil {

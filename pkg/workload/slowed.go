@@ -1,27 +1,27 @@
 package workload
 
-// SlowedFile is where a bundle has what kubelets told of the pods that were chosen from.
+// SlowedFile is where a bundle has the kubelets' counters by which the pods were ranked.
 const SlowedFile = "cluster/slowed.json"
 
-// Slowed are pods that the kubelets' counters show to be held back, by namespace and name.
+// Slowed lists the throttled or CPU-starved pods, by namespace and name.
 type Slowed struct {
 	Pods map[string]Slowness `json:"pods"`
-	// Unknown is of how many pods no kubelet told anything.
+	// Unknown counts the pods for which no kubelet responded.
 	Unknown int `json:"unknown,omitempty"`
 }
 
-// Slowness is how a pod is held back, in a word, and for which share of its time since its container was made.
+// Slowness is how a pod is slowed, such as Throttled, and for which share of the time since its container started.
 type Slowness struct {
 	State string  `json:"state"`
 	Share float64 `json:"share"`
 }
 
-// leastSlowed is the share from which on a pod looks worse for it.
-const leastSlowed = 0.25
+// minSlowedShare is the share from which a pod ranks as unhealthy.
+const minSlowedShare = 0.25
 
-// With is how the pod looks to the API server and to its kubelet. What is ill by its status stays so.
+// With adds the kubelet's view to a pod's health. A problem in the pod's status takes precedence.
 func (l PodHealth) With(s Slowness) PodHealth {
-	if s.Share >= leastSlowed && l.grave > slowed && l.grave != succeeded {
+	if s.Share >= minSlowedShare && l.grave > slowed && l.grave != succeeded {
 		l.grave, l.State, l.share = slowed, s.State, s.Share
 	}
 	return l

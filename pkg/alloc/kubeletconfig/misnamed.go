@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// settings are the fields of a KubeletConfiguration v1beta1, of kubelets from 1.34 to 1.38; none was taken away before.
+// settings are the fields of KubeletConfiguration v1beta1 in kubelets 1.34 to 1.38. No field was removed before 1.34.
 var settings = strings.Fields(`
 	address allowedUnsafeSysctls authentication authorization cgroupDriver cgroupRoot cgroupsPerQOS clientCertificateKeyAlgorithm
 	clusterDNS clusterDomain configMapAndSecretChangeDetectionStrategy containerLogMaxFiles containerLogMaxSize
@@ -31,8 +31,8 @@ var settings = strings.Fields(`
 	topologyManagerScope tracing userNamespaces volumePluginDir volumeStatsAggPeriod
 	apiVersion kind`)
 
-// ofFlags are names that people derive from a flag of the kubelet, where the field is called otherwise.
-var ofFlags = map[string]string{
+// fieldOfFlag maps names that users derive from a kubelet flag to the real field, or to "" if there is none.
+var fieldOfFlag = map[string]string{
 	"reservedcpus":           "reservedSystemCPUs",
 	"podmaxpids":             "podPidsLimit",
 	"maxpid":                 "podPidsLimit",
@@ -47,14 +47,14 @@ var ofFlags = map[string]string{
 	"nodeip":                 "",
 }
 
-// Misnamed is a setting that no kubelet has: it goes without it, and says so only in its log.
+// Misnamed is a field that no kubelet has. The kubelet ignores it, and only logs a warning.
 type Misnamed struct {
 	Field string
-	// Meant is the field that has that meaning; "" where it is a flag only.
+	// Meant is the intended field, or "" if the setting exists only as a flag.
 	Meant string
 }
 
-// Misnamed are the settings of a document that are like a flag or another field, and are none.
+// Misnamed returns the unknown fields that resemble a flag or a real field.
 func (c Config) Misnamed() []Misnamed {
 	var out []Misnamed
 	for _, name := range c.Ignored {
@@ -62,7 +62,7 @@ func (c Config) Misnamed() []Misnamed {
 			continue
 		}
 		plain := strings.ToLower(strings.ReplaceAll(name, "-", ""))
-		if meant, ok := ofFlags[plain]; ok {
+		if meant, ok := fieldOfFlag[plain]; ok {
 			out = append(out, Misnamed{name, meant})
 			continue
 		}

@@ -60,7 +60,8 @@ func checkScored(resource string) error {
 		return fmt.Errorf("must not use the %q prefix (reserved for quota notation)", quota)
 	}
 	extended := strings.Contains(resource, "/") && !strings.Contains(resource, "kubernetes.io/") && len(validation.IsQualifiedName(quota+resource)) == 0
-	if extended || resource == "cpu" || resource == "memory" || strings.HasPrefix(resource, "hugepages-") {
+	native := resource == "cpu" || resource == "memory" || strings.HasPrefix(resource, "hugepages-")
+	if native || extended {
 		return nil
 	}
 	return errors.New("must be a known native resource (cpu, memory, hugepages-<size>) or a valid extended resource (e.g., nvidia.com/gpu)")

@@ -21,34 +21,34 @@ const (
 	exitLag = time.Minute
 	// maxDrift is the error that a clock can build up by running, in about half a year. A larger one is a jump.
 	maxDrift = 5 * time.Minute
-	// reach is how far from a fix its correction is applied, if no fix on the other side confirms it.
-	reach = 15 * time.Minute
+	// maxSyncDistance is how far from a sync point its correction applies, unless one on the other side confirms it.
+	maxSyncDistance = 15 * time.Minute
 )
 
-// A fix is a kill whose true time the API knows.
-type fix struct {
+// A syncPoint is a kill whose true time the API knows.
+type syncPoint struct {
 	logged time.Time
 	by     time.Duration // true time − logged time
 	// unknown: the logged time is wrong, by an amount that nothing shows.
 	unknown bool
 }
 
-func (f fix) jumped() bool { return f.unknown || f.by.Abs() > maxDrift }
+func (f syncPoint) jumped() bool { return f.unknown || f.by.Abs() > maxDrift }
 
 // calibrate corrects the log's dates, and removes those that a jump of the clock leaves in doubt.
 func (p *parser) calibrate() {
 	if p.clock.Run == nil {
 		return
 	}
-	fixes := p.fixes()
+	points := p.syncPoints()
 	for _, k := range p.log.Kills {
 		run, known := p.runOf(k)
-		if at, ok := corrected(fixes, k.Time.Wall); known && ok && !run.includes(at) {
-			fixes = append(fixes, fix{logged: k.Time.Wall, unknown: true})
-			sortFixes(fixes)
+		if at, ok := corrected(points, k.Time.Wall); known && ok && !run.includes(at) {
+			points = append(points, syncPoint{logged: k.Time.Wall, unknown: true})
+			sortSyncPoints(points)
 		}
 	}
-	for _, f := range fixes {
+	for _, f := range points {
 		p.log.ClockJumped = p.log.ClockJumped || f.jumped()
 		if f.by.Abs() > p.log.ClockError.Abs() {
 			p.log.ClockError = -f.by
@@ -56,7 +56,7 @@ func (p *parser) calibrate() {
 	}
 	for _, s := range p.log.stamps() {
 		if s.HasWall {
-			s.Wall, s.HasWall = corrected(fixes, s.Wall)
+			s.Wall, s.HasWall = corrected(points, s.Wall)
 		}
 	}
 }
@@ -68,7 +68,7 @@ func (p *parser) anchorUptime() {
 	}
 	for _, r := range slices.Backward(p.reports) {
 		id := containerID(r.TaskMemcg)
-		if id == "" || r.GroupKill == "" || !r.Time.onlyUptime() {
+		if id == "" || r.GroupKill == "" || !r.Time.hasOnlyUptime() {
 			continue
 		}
 		if run, _ := p.clock.Run(id); run.OOMKilled && !run.Finished.IsZero() {
@@ -90,9 +90,9 @@ func (r Run) includes(t time.Time) bool {
 	return !t.Before(r.Started.Add(-exitLag)) && (r.Finished.IsZero() || !t.After(r.Finished.Add(exitLag)))
 }
 
-// fixes are the kills that ended a container: its last one, if that killed the whole group, or cannot have been at the logged time.
-func (p *parser) fixes() []fix {
-	var fixes []fix
+// syncPoints are the kills that ended a container: its last one, if that killed the whole group, or cannot have been at the logged time.
+func (p *parser) syncPoints() []syncPoint {
+	var points []syncPoint
 	seen := map[string]bool{}
 	for _, k := range slices.Backward(p.log.Kills) {
 		run, known := p.runOf(k)
@@ -106,37 +106,37 @@ func (p *parser) fixes() []fix {
 		}
 		switch by := run.Finished.Sub(k.Time.Wall); {
 		case by >= -killSlack && by <= exitLag:
-			fixes = append(fixes, fix{logged: k.Time.Wall})
+			points = append(points, syncPoint{logged: k.Time.Wall})
 		case k.GroupKill != "" || by < 0 || !run.includes(k.Time.Wall):
-			fixes = append(fixes, fix{logged: k.Time.Wall, by: by})
+			points = append(points, syncPoint{logged: k.Time.Wall, by: by})
 		}
 	}
-	sortFixes(fixes)
-	return fixes
+	sortSyncPoints(points)
+	return points
 }
 
-func sortFixes(fixes []fix) {
-	slices.SortStableFunc(fixes, func(a, b fix) int { return a.logged.Compare(b.logged) })
+func sortSyncPoints(points []syncPoint) {
+	slices.SortStableFunc(points, func(a, b syncPoint) int { return a.logged.Compare(b.logged) })
 }
 
-// corrected is the true time of a logged one. It is false if the clock may have jumped between that time and the nearest fix.
-func corrected(fixes []fix, logged time.Time) (time.Time, bool) {
-	if len(fixes) == 0 {
+// corrected is the true time of a logged one. It is false if the clock may have jumped between that time and the nearest sync point.
+func corrected(points []syncPoint, logged time.Time) (time.Time, bool) {
+	if len(points) == 0 {
 		return logged, true
 	}
-	i, _ := slices.BinarySearchFunc(fixes, logged, func(f fix, t time.Time) int { return f.logged.Compare(t) })
-	before, after := fixes[max(i-1, 0)], fixes[min(i, len(fixes)-1)]
-	nearest := slices.MinFunc([]fix{before, after}, func(a, b fix) int {
+	i, _ := slices.BinarySearchFunc(points, logged, func(f syncPoint, t time.Time) int { return f.logged.Compare(t) })
+	before, after := points[max(i-1, 0)], points[min(i, len(points)-1)]
+	nearest := slices.MinFunc([]syncPoint{before, after}, func(a, b syncPoint) int {
 		return cmp.Compare(a.logged.Sub(logged).Abs(), b.logged.Sub(logged).Abs())
 	})
 	distance := nearest.logged.Sub(logged).Abs()
-	between := i > 0 && i < len(fixes)
+	between := i > 0 && i < len(points)
 	switch {
 	case nearest.unknown:
 	case distance <= groupGap:
 		return logged.Add(nearest.by), true
 	case before.unknown || after.unknown || (before.by-after.by).Abs() > maxDrift:
-	case between || distance <= reach:
+	case between || distance <= maxSyncDistance:
 		return logged.Add(nearest.by), true
 	case !nearest.jumped():
 		return logged, true

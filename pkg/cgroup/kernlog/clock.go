@@ -19,13 +19,12 @@ type Clock struct {
 	Captured time.Time
 	// Zone is the node's, nil if it is not known.
 	Zone *time.Location
-	// Ended returns when a container ended, by the runtime's ID: a kill that the log
-	// has of it was then.
+	// Ended returns when a container ended, by the runtime's ID, which dates its kill in the log.
 	Ended func(container string) (time.Time, bool)
-	// OOMKilled are the ends of containers that were killed, whoever the runtime says it was.
+	// OOMKilled are the termination times of killed containers, whatever reason the runtime reports.
 	OOMKilled []time.Time
-	// Run returns when a container of this node ran, by the runtime's ID. Its kills calibrate the log's dates, and show which
-	// cgroups are the node's.
+	// Run returns when a container of this node ran, by the runtime's ID. Its kills calibrate the log's dates, and show which cgroups are the
+	// node's.
 	Run func(container string) (Run, bool)
 	// NoPodKilled: the cgroup of all pods counts no OOM kill.
 	NoPodKilled bool
@@ -37,13 +36,14 @@ type Stamp struct {
 	HasUptime bool
 	Wall      time.Time
 	HasWall   bool
-	// Local is what the node's clock showed, as if it were UTC, where nothing gives
-	// its zone; the year is 0 if that is not known either.
+	// Local is the node's local time, stored as UTC, if its zone is unknown. The year is 0 if that is unknown too.
 	Local    time.Time
 	HasLocal bool
 }
 
-// stamp decodes the head's times. The result has to be placed.
+func (s Stamp) hasOnlyUptime() bool { return s.HasUptime && !s.HasWall && !s.HasLocal }
+
+// stamp decodes the head's times. [placer.place] makes them absolute.
 func (h *head) stamp() Stamp {
 	var s Stamp
 	switch {
@@ -91,7 +91,7 @@ func parseSeconds(text []byte) (time.Duration, bool) {
 	return d, true
 }
 
-// parseWall reads a date; zoned says whether it has a zone of its own.
+// parseWall parses a date. zoned reports whether it includes a zone.
 func parseWall(text string, form layout) (t time.Time, zoned, ok bool) {
 	var err error
 	switch form {
@@ -160,8 +160,7 @@ func zoneOffset(zone []byte) (time.Duration, bool) {
 	return 0, false
 }
 
-// within says whether b lies at most d after a. It is true where that is not
-// known.
+// within reports whether b is at most d after a. It is true if they have no clock in common.
 func within(a, b Stamp, d time.Duration) bool {
 	switch {
 	case a.HasUptime && b.HasUptime:
@@ -173,5 +172,3 @@ func within(a, b Stamp, d time.Duration) bool {
 	}
 	return true
 }
-
-func (s Stamp) onlyUptime() bool { return s.HasUptime && !s.HasWall && !s.HasLocal }

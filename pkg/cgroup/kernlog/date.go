@@ -3,7 +3,6 @@ package kernlog
 import (
 	"bytes"
 	"strings"
-	"unicode"
 	"unicode/utf8"
 )
 
@@ -19,8 +18,7 @@ const (
 	layoutOther                    // of a language that is not known here
 )
 
-// shaped says whether text begins with a shape, in which 0 is a digit, _ a digit
-// or a space, and a an ASCII letter.
+// shaped reports whether text begins with a pattern, in which 0 is a digit, _ a digit or a space, and a an ASCII letter.
 func shaped(text []byte, shape string) bool {
 	if len(text) < len(shape) {
 		return false
@@ -33,7 +31,7 @@ func shaped(text []byte, shape string) bool {
 		case '_':
 			ok = isDigit(c) || c == ' '
 		case 'a':
-			ok = c < utf8.RuneSelf && unicode.IsLetter(rune(c))
+			ok = isLetter(c)
 		default:
 			ok = c == shape[i]
 		}
@@ -42,6 +40,11 @@ func shaped(text []byte, shape string) bool {
 		}
 	}
 	return true
+}
+
+func isLetter(c byte) bool {
+	lower := c | 0x20
+	return lower >= 'a' && lower <= 'z'
 }
 
 // layoutOf is the form of a date that stands in brackets, 0 if it is none.
@@ -64,12 +67,12 @@ func layoutOf(text []byte) layout {
 	return 0
 }
 
-// cutDate takes the date off that a line begins with, and the space behind it.
+// cutDate removes a leading date and the separator after it.
 func (h *head) cutDate(b []byte) (rest []byte, ok bool) {
 	switch {
 	case shaped(b, "0000-00-00T00:00:00"):
 		end := dateEnd(b, "+-:Z")
-		if end > 40 || end == len(b) || !strings.ContainsRune(betweenCells, rune(b[end])) {
+		if end > 40 || end == len(b) || !strings.ContainsRune(cellSeparators, rune(b[end])) {
 			return b, false
 		}
 		h.wall, h.layout = b[:end], layoutISO
@@ -85,15 +88,17 @@ func (h *head) cutDate(b []byte) (rest []byte, ok bool) {
 	return h.cutSyslogDate(b)
 }
 
-// betweenCells is what parts the cells of a table, as stores of logs show and export them.
-const betweenCells = " \t|,;\""
+// cellSeparators separate the columns in exports of log stores.
+const cellSeparators = " \t|,;\""
 
-// dateEnd is where a date ends that may go on behind its seconds with a fraction, and with such signs of a zone.
+// dateEnd returns the end of a date, including a fraction of a second and any of the characters in zone.
 func dateEnd(b []byte, zone string) int {
 	end := len("2026-11-30 02:46:02")
-	inFraction := func(i int) bool { return isDigit(b[i]) || b[i] == '.' || shaped(b[i:], ",000") }
-	for end < len(b) && (inFraction(end) || strings.IndexByte(zone, b[end]) >= 0) {
-		end++
+	for ; end < len(b); end++ {
+		inFraction := isDigit(b[end]) || b[end] == '.' || shaped(b[end:], ",000")
+		if !inFraction && strings.IndexByte(zone, b[end]) < 0 {
+			break
+		}
 	}
 	return end
 }
@@ -106,7 +111,8 @@ func (h *head) cutSpacedDate(b []byte) []byte {
 	rest := bytes.TrimPrefix(b[end:], []byte(" "))
 	for {
 		word, after, ok := cutWord(rest)
-		if _, known := zoneOffset(word); !ok || (!known && !isZoneName(word)) {
+		_, known := zoneOffset(word)
+		if isZone := known || isZoneName(word); !ok || !isZone {
 			return rest
 		}
 		if h.zone == nil {
@@ -116,7 +122,7 @@ func (h *head) cutSpacedDate(b []byte) []byte {
 	}
 }
 
-// isZoneName says whether a word looks like "KST": no host has a name in capitals.
+// isZoneName reports whether a word looks like "KST". Host names are not in capitals.
 func isZoneName(word []byte) bool {
 	for _, c := range word {
 		if c < 'A' || c > 'Z' {
@@ -145,7 +151,7 @@ func (h *head) cutSyslogDate(b []byte) (rest []byte, ok bool) {
 	return b[end+1:], true
 }
 
-// isMonthName says whether a word can be "Nov", "nov.", "déc." or "11월".
+// isMonthName reports whether a word can be "Nov", "nov.", "déc." or "11월".
 func isMonthName(word []byte) bool {
 	digits, others := 0, 0
 	for _, c := range word {
@@ -154,10 +160,11 @@ func isMonthName(word []byte) bool {
 			digits++
 		case c >= utf8.RuneSelf:
 			others++
-		case c == '.', c >= 'a' && c <= 'z', c >= 'A' && c <= 'Z':
+		case c == '.', isLetter(c):
 		default:
 			return false
 		}
 	}
-	return digits == 0 || (digits <= 2 && others > 0)
+	numberedMonth := digits <= 2 && others > 0
+	return digits == 0 || numberedMonth
 }

@@ -32,7 +32,7 @@ const (
 	exportEntry           // KEY=value
 )
 
-// read takes a line up, if it belongs to such a record.
+// read consumes a line, and reports whether it belongs to such a record.
 func (e *entry) read(in *lines, line []byte) bool {
 	switch text := bytes.TrimSpace(line); {
 	case e.form == exportEntry && len(line) == 0:
@@ -58,8 +58,7 @@ func (e *entry) next() entry {
 	return entry{}
 }
 
-// isFieldName says whether a line begins with the name of a field of the journal,
-// alone or before "=".
+// isFieldName reports whether a line begins with a journal field name, alone or before "=".
 func isFieldName(line []byte) bool {
 	for i, c := range line {
 		switch {

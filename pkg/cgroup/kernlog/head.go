@@ -262,7 +262,7 @@ func isCaller(text []byte) bool {
 // console or a container's log has that stamp alone, and a store of logs the
 // message alone. Under any other name the message is foreign.
 func (h head) cutWriter(b []byte) (head, []byte) {
-	cell := bytes.TrimLeft(b, betweenCells)
+	cell := bytes.TrimLeft(b, cellSeparators)
 	if bytes.HasSuffix(b[:len(b)-len(cell)], []byte(`"`)) {
 		cell = bytes.TrimSuffix(cell, []byte(`"`))
 	}

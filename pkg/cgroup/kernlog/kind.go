@@ -86,9 +86,8 @@ var beginnings = func() (by [256][]beginning) {
 	return by
 }()
 
-// kindOf says which message a text is, and returns what follows the beginning.
-// Names of processes may hold anything, so that of whom the killer was invoked is
-// looked for first.
+// kindOf classifies a message, and returns the text after its prefix. It tries "invoked oom-killer" first, because that line starts with a
+// process name, which can be anything.
 func kindOf(text []byte) (kind, []byte) {
 	if len(text) == 0 {
 		return kindOther, text
@@ -107,11 +106,11 @@ func kindOf(text []byte) (kind, []byte) {
 	return kindOther, text
 }
 
-// killPhrases are what each line of a kill has one of, whatever stands before.
+// killPhrases identify the lines of a kill, whatever their prefix.
 var killPhrases = [][]byte{[]byte("Killed process "), []byte("of memory: Kill process "), []byte("Sending SIGKILL to cgroup"), []byte(" invoked oom-killer"), []byte("oom-kill:constraint=")}
 
-// speaksOfKill reports whether an unparsed line mentions a kill.
-func speaksOfKill(line []byte) bool {
+// mentionsKill reports whether an unparsed line mentions a kill.
+func mentionsKill(line []byte) bool {
 	for _, phrase := range killPhrases {
 		if bytes.Contains(line, phrase) {
 			return true

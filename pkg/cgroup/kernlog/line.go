@@ -33,8 +33,8 @@ func (p *parser) line(number int, line []byte) {
 	if !h.known {
 		h, message = splitPrefixed(text)
 	}
-	belowRecord := p.prior.known && indent > p.prior.indent
-	if belowRecord && (!h.known || p.prior.foreign) {
+	indented := p.prior.known && indent > p.prior.indent
+	if indented && (!h.known || p.prior.foreign) {
 		// The rest of a message of several lines, whatever it looks like, or a
 		// record's dictionary.
 		switch {
@@ -58,11 +58,7 @@ func (p *parser) line(number int, line []byte) {
 
 // cutKlog takes "I0601 23:23:10.446437   13604 utils.go:240] " off, which minikube has before each line that it quotes of a node's log.
 func cutKlog(line []byte) []byte {
-	const least = len("I0601 23:23:10.446437 ")
-	if len(line) < least || bytes.IndexByte([]byte("IWEF"), line[0]) < 0 {
-		return line
-	}
-	if hasTimestamp := isNumber(line[1:5]) && line[5] == ' ' && line[8] == ':'; !hasTimestamp {
+	if !hasKlogHeader(line) {
 		return line
 	}
 	if i := bytes.Index(line[:min(len(line), 128)], []byte("] ")); i > 0 {
@@ -71,6 +67,14 @@ func cutKlog(line []byte) []byte {
 		}
 	}
 	return line
+}
+
+func hasKlogHeader(line []byte) bool {
+	if len(line) < len("I0601 23:23:10.446437 ") {
+		return false
+	}
+	hasSeverityAndDate := bytes.IndexByte([]byte("IWEF"), line[0]) >= 0 && isNumber(line[1:5])
+	return hasSeverityAndDate && line[5] == ' ' && line[8] == ':'
 }
 
 // cutGuest takes off what vmware.log has before each line of a guest's log. Its time is that of the copy.
@@ -95,7 +99,7 @@ func unquote(line []byte) (text []byte, indent int) {
 			text = bytes.TrimPrefix(text[1:], []byte(" "))
 		case c == '|':
 			text = bytes.TrimRight(bytes.TrimPrefix(text[1:], []byte(" ")), "| \t")
-		case bytes.IndexByte([]byte("-*#"), c) >= 0 && len(text) > 1 && text[1] == ' ':
+		case startsWithBullet(text):
 			text = text[2:]
 		case c == '"' || c == '\'' || c == '`':
 			text = bytes.TrimRight(bytes.TrimRight(text[1:], ","), string(c))
@@ -106,13 +110,17 @@ func unquote(line []byte) (text []byte, indent int) {
 	return text, indent
 }
 
-// maxPrefixes is at how many places a head is looked for in a line that does not
-// begin with one.
+func startsWithBullet(text []byte) bool {
+	return len(text) > 1 && text[1] == ' ' && bytes.IndexByte([]byte("-*#"), text[0]) >= 0
+}
+
+// maxPrefixes bounds the positions at which a line is searched for a head.
 const maxPrefixes = 8
 
 // splitPrefixed looks for a head behind what other tools put before a line: its
 // number, the name of its file, as grep does, or a name in brackets.
 func splitPrefixed(line []byte) (head, []byte) {
+	const separators = ":-\t ]"
 	tries := 0
 	numbered := true // all digits so far
 	for i, c := range line[:min(len(line), 256)] {
@@ -121,7 +129,7 @@ func splitPrefixed(line []byte) (head, []byte) {
 			continue
 		case c == ' ' && !numbered && line[0] != '[':
 			return head{}, line
-		case i > 0 && bytes.IndexByte([]byte(":-\t ]"), c) >= 0:
+		case i > 0 && bytes.IndexByte([]byte(separators), c) >= 0:
 			rest := bytes.TrimLeft(line[i+1:], " ")
 			if h, text := splitHead(rest); h.known && h.timed() {
 				return h, text

@@ -22,13 +22,13 @@ func (p *parser) memInfo(number int, h *head, text []byte) bool {
 		case !large, p.zoneHasRoom != nil && within(*p.zoneHasRoom, p.stampOf(h), groupGap):
 		case full:
 			p.addNote(ZoneUsedUp, number, h, text)
-		case !bytes.Contains(text, []byte(" DMA32 ")): // which keeps a reserve from those who can use others
+		case !bytes.Contains(text, []byte(" DMA32 ")): // DMA32 is reserved against allocations that can use other zones
 			p.zoneHasRoom = new(p.stampOf(h))
 			p.log.Notes = slices.DeleteFunc(p.log.Notes, func(n Note) bool { return n.Kind == ZoneUsedUp })
 		}
 		return isHuge
 	}
-	// Up to order 3 the kernel tries until it has to kill. Who cannot wait, as drivers of network cards, tries again.
+	// Up to order 3 the kernel retries until it OOM-kills. Atomic callers, such as network drivers, retry by themselves.
 	const costly = 3
 	if order, ok := numberBehind(text, "page allocation failure: order:"); ok && order > costly && mayWait.Match(text) {
 		p.addNote(NoLargeBlock, number, h, text)
@@ -49,12 +49,12 @@ func (p *parser) memInfo(number int, h *head, text []byte) bool {
 	return true
 }
 
-// mayWait are the modes that can, by name or as old kernels print GFP_KERNEL.
+// mayWait matches the allocation modes that can block, by name or as old kernels print GFP_KERNEL.
 var mayWait = regexp.MustCompile(`GFP_(?:KERNEL|NOFS|NOIO|USER|HIGHUSER)|mode:0x[0-9a-f]*[cd]0$`)
 
-// usedUp says whether the line of a large zone has it below its high watermark, with less than a hundredth of it in page cache.
+// usedUp parses a zone's line. full is true if the zone is below its high watermark with less than 1% in page cache.
 func usedUp(text []byte) (full, large bool) {
-	const least = 256 << 10
+	const largeZoneKB = 256 << 10
 	var kb [5]uint64
 	for i, key := range [...]string{" free:", " high:", " active_file:", " inactive_file:", " managed:"} {
 		var ok bool
@@ -63,7 +63,7 @@ func usedUp(text []byte) (full, large bool) {
 		}
 	}
 	free, high, cache, all := kb[0], kb[1], kb[2]+kb[3], kb[4]
-	return free < high && cache < all/100, all > least
+	return free < high && cache < all/100, all > largeZoneKB
 }
 
 func numberBehind(text []byte, key string) (uint64, bool) {

@@ -25,8 +25,10 @@ func (p *parser) dropOtherNodes() {
 		if in := podTree(k.OOMMemcg); tree != "" && in != "" && path.Dir(in) != path.Dir(tree) { // the name differs by cgroup driver
 			return true
 		}
-		bothKnown := root != "" && k.OOMMemcg != ""
-		return bothKnown && !isBelow(k.OOMMemcg, root) && !isBelow(root, k.OOMMemcg)
+		if root == "" || k.OOMMemcg == "" {
+			return false
+		}
+		return !isBelow(k.OOMMemcg, root) && !isBelow(root, k.OOMMemcg)
 	}
 	p.log.NodeCgroup = root
 	p.log.Kills, p.log.NoKillable = slices.DeleteFunc(p.log.Kills, other), slices.DeleteFunc(p.log.NoKillable, other)

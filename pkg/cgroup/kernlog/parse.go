@@ -29,7 +29,7 @@ func Parse(r io.Reader, clock Clock) (Log, error) {
 	p := parser{placer: placer{clock: clock}, pending: map[int64]*report{}, owner: map[int64]*report{}}
 	p.begin()
 	in := newLines(r)
-	if start, _ := in.in.Peek(orderShows); newestFirst(start) {
+	if start, _ := in.in.Peek(orderSampleBytes); newestFirst(start) {
 		p.backwards(in)
 	}
 	for {
@@ -192,7 +192,7 @@ func (p *parser) stampOf(h *head) Stamp {
 // others counts what is not the kernel's and speaks of kills all the same.
 func (p *parser) others(h *head, text []byte) {
 	switch {
-	case !speaksOfKill(text):
+	case !mentionsKill(text):
 	case h.writer == nil:
 		p.log.Missed++
 	default:
@@ -279,7 +279,7 @@ func (p *parser) inReport(text []byte) {
 	if p.pages(text) || p.invoker(text) {
 		return
 	}
-	if speaksOfKill(text) {
+	if mentionsKill(text) {
 		p.log.Missed++
 		return
 	}

@@ -6,8 +6,7 @@ import (
 	"time"
 )
 
-// An anchor is a moment of which the log has the node's local time and something
-// gives the true one. The difference is the zone's.
+// An anchor is a local time in the log whose UTC time is known too. The difference is the zone's offset.
 type anchor struct {
 	local  time.Time
 	offset time.Duration
@@ -20,18 +19,17 @@ const maxAnchors = 16
 type placer struct {
 	clock   Clock
 	anchors []anchor
-	latest  time.Time // of the last anchor
+	latest  time.Time // the true time of the last anchor
 }
 
-// earliest and latest are the offsets of the world's zones.
+// The range of the world's UTC offsets.
 const (
 	westmost = -12 * time.Hour
 	eastmost = 14 * time.Hour
 	quarter  = 15 * time.Minute
 )
 
-// zoneBetween is the offset of a zone in which local was shown at the moment true,
-// if the two differ by one, give or take the slack.
+// zoneBetween returns the UTC offset by which local and utc differ, within slack. It is false if no zone has that offset.
 func zoneBetween(local, utc time.Time, slack time.Duration) (time.Duration, bool) {
 	difference := local.Sub(utc)
 	offset := difference.Round(quarter)
@@ -58,12 +56,11 @@ func (p *placer) anchor(local, utc time.Time, slack time.Duration) {
 	}
 }
 
-// learn checks whether a kernel message gives the true time: those of audit
-// do, and what sets the clock at boot.
+// learn adds an anchor if a kernel message contains the true time, as audit messages and the clock setting at boot do.
 func (p *parser) learn(h *head, text []byte) {
 	datedByUptime := h.wall == nil && h.delta == nil && !p.clock.Wall.IsZero()
 	if datedByUptime || h.layout == layoutUnix {
-		return // the stamps say it all
+		return // the stamp needs no anchor
 	}
 	utc, ok := timeIn(text)
 	atBoot := !ok && bytes.HasPrefix(text, []byte("Linux version ")) && !p.clock.Wall.IsZero()
@@ -129,7 +126,7 @@ func (p *placer) place(s *Stamp) {
 	if s.HasLocal && !s.HasWall {
 		p.placeLocal(s)
 	}
-	if s.onlyUptime() && !p.clock.Wall.IsZero() {
+	if s.hasOnlyUptime() && !p.clock.Wall.IsZero() {
 		s.Wall, s.HasWall = p.ofUptime(s.Uptime), true
 	}
 }
@@ -174,11 +171,10 @@ func (p *placer) offsetAt(local time.Time) (offset time.Duration, ok bool) {
 	return offset, ok
 }
 
-// killSlack is how long after a kill the runtime books the end, on a busy node.
+// killSlack is how long after a kill the runtime may record the termination, on a busy node.
 const killSlack = 10 * time.Second
 
-// anchorKills takes the ends of containers that the API knows for anchors of the
-// kills that the log has of them.
+// anchorKills anchors kills in the log at their containers' termination times from the API.
 func (p *placer) anchorKills(reports []*report) {
 	for _, r := range reports {
 		if len(p.anchors) > 0 {
@@ -195,11 +191,10 @@ func (p *placer) anchorKills(reports []*report) {
 	}
 }
 
-// anchorAnyKill does so for kills of which the log names no container, if there is one
-// zone alone in which any of them was when a container was killed.
+// anchorAnyKill anchors kills that name no container, if exactly one zone makes any of them coincide with a termination.
 func (p *placer) anchorAnyKill(reports []*report) {
-	const maxCandidates = 100 // the more there are, the sooner two lie together by chance
-	if len(reports) > maxCandidates || len(p.clock.OOMKilled) > maxCandidates {
+	const maxKills = 100 // the more there are, the sooner two lie together by chance
+	if len(reports) > maxKills || len(p.clock.OOMKilled) > maxKills {
 		return
 	}
 	var found placer
@@ -215,12 +210,11 @@ func (p *placer) anchorAnyKill(reports []*report) {
 	}
 }
 
-// anchorEnd takes the moment at which the log was read for that of its last line,
-// where a zone makes them lie close together: a log that is whole goes on until it
-// is read.
+// anchorEnd anchors the last line at the time of collection, if some zone puts them within minutes: a complete log continues until it is
+// read.
 func (p *placer) anchorEnd(last Stamp) {
 	zoneKnown := len(p.anchors) > 0 || p.clock.Zone != nil
-	if !last.HasLocal || zoneKnown || p.clock.Captured.IsZero() {
+	if zoneKnown || !last.HasLocal || p.clock.Captured.IsZero() {
 		return
 	}
 	const longest = 10 * time.Minute

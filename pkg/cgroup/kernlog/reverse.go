@@ -6,15 +6,15 @@ import (
 	"slices"
 )
 
-// orderShows is how much of a log is looked at for its order: some reports.
-const orderShows = 16 << 10
+// orderSampleBytes is how much of a log is sampled to detect its order: a few reports.
+const orderSampleBytes = 16 << 10
 
-// newestFirst says whether a log begins with its newest line, as journalctl -r and stores of logs print it. Its times decide, and within
-// one second the order of a report's lines. One step back may be a reboot or a new year, so that it takes two.
+// newestFirst reports whether a log begins with its newest line, as journalctl -r and log stores print it. It compares timestamps, and
+// within one second the order of a report's lines. It needs two steps back, because one may be a reboot or a new year.
 func newestFirst(start []byte) bool {
 	var before Stamp
 	var beforeKind kind
-	back, forth := 0, 0
+	back, forward := 0, 0
 	for line := range bytes.Lines(start) {
 		h, text := headOf(bytes.TrimRight(line, "\r\n"))
 		if !h.timed() {
@@ -28,13 +28,13 @@ func newestFirst(start []byte) bool {
 		case !within(at, before, 0):
 			back++
 		case !within(before, at, 0), beforeKind == kindUsage && k == kindSwapUsage, beforeKind == kindInvoked && k == kindTrace:
-			forth++
+			forward++
 		case beforeKind == kindSwapUsage && k == kindUsage, beforeKind == kindTrace && k == kindInvoked, beforeKind == kindChosen && k == kindTaskRow:
 			back += 2
 		}
 		before, beforeKind = at, k
 	}
-	return back >= 2 && back > 4*forth
+	return back >= 2 && back > 4*forward
 }
 
 func headOf(line []byte) (head, []byte) {
@@ -45,7 +45,7 @@ func headOf(line []byte) (head, []byte) {
 // maxReversed bounds what is held of such a log to read it from its end. What is older counts as cut off.
 const maxReversed = 16 << 20
 
-// backwards reads all lines, the last record first. Lines without a head stay behind the one that they go on.
+// backwards parses all lines, the last record first. Continuation lines stay after their record's first line.
 func (p *parser) backwards(in *lines) {
 	const perLine = 32 // what holding one takes beside its text
 	type numbered struct {
@@ -62,13 +62,13 @@ func (p *parser) backwards(in *lines) {
 		held = append(held, numbered{in.number, bytes.Clone(line)})
 	}
 	// A store that sorts by whole seconds leaves the lines of one in their order.
-	goesOn, sameTime := make([]bool, len(held)), make([]bool, len(held))
+	continues, sameTime := make([]bool, len(held)), make([]bool, len(held))
 	var before Stamp
 	var beforeKind kind
-	forth := 0
+	forward := 0
 	for i, l := range held {
 		h, text := headOf(l.text)
-		if goesOn[i] = !h.known; goesOn[i] {
+		if continues[i] = !h.known; continues[i] {
 			continue
 		}
 		at := h.stamp()
@@ -77,14 +77,14 @@ func (p *parser) backwards(in *lines) {
 			k = beforeKind
 		}
 		if sameTime[i] && beforeKind != kindOther {
-			forth += cmp.Compare(k, beforeKind) // kinds are numbered nearly as a report has them
+			forward += cmp.Compare(k, beforeKind) // kinds are numbered nearly as a report has them
 		}
 		before, beforeKind = at, k
 	}
 	end := len(held)
 	for i := range slices.Backward(held) {
-		keepsOrder := goesOn[i] || (sameTime[i] && forth > 0)
-		if i > 0 && keepsOrder {
+		staysWithPrevious := continues[i] || (sameTime[i] && forward > 0)
+		if i > 0 && staysWithPrevious {
 			continue
 		}
 		for _, l := range held[i:end] {

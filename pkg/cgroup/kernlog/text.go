@@ -109,7 +109,7 @@ func clean(line []byte) []byte {
 	if bytes.IndexByte(line, 0x1b) >= 0 {
 		return bytes.TrimRight(uncolour(line, "\x1b["), " ")
 	}
-	if len(line) > 2 && mayBeginColour(line) {
+	if mayStartWithColour(line) {
 		// A viewer has printed the escape character, or a paste has lost it.
 		for _, start := range []string{"^[[", "["} {
 			if n := colour(line, start); n > 0 {
@@ -118,6 +118,13 @@ func clean(line []byte) []byte {
 		}
 	}
 	return line
+}
+
+func mayStartWithColour(line []byte) bool {
+	if len(line) <= 2 {
+		return false
+	}
+	return line[0] == '^' || (line[0] == '[' && isDigit(line[1]))
 }
 
 // colour is the length of the colour that text begins with, "[32m" behind the
@@ -155,8 +162,8 @@ func uncolour(line []byte, start string) []byte {
 	return out
 }
 
-// utf16Order is the byte order of a text in UTF-16, as a shell of Windows writes
-// one. Without a mark the first characters decide: a log begins with ASCII.
+// utf16Order returns the byte order of UTF-16 text, as Windows shells write it. Without a BOM the first characters show it: a log begins
+// with ASCII.
 func utf16Order(in *bufio.Reader) (order unicode.Endianness, is bool) {
 	start, _ := in.Peek(8)
 	switch {
@@ -181,5 +188,3 @@ func utf16Order(in *bufio.Reader) (order unicode.Endianness, is bool) {
 	}
 	return order, false
 }
-
-func mayBeginColour(line []byte) bool { return line[0] == '^' || (line[0] == '[' && isDigit(line[1])) }

@@ -14,8 +14,7 @@ type UserKill struct {
 	// Cgroup is the path that was killed as a whole, or from a line of systemd's own
 	// its last element only; "" where a single process was.
 	Cgroup string
-	// PID and Task are the process that earlyoom killed, which does not log its
-	// cgroup; 0 and "" else.
+	// PID and Task are the process that earlyoom killed, whose cgroup it does not log. They are empty for other killers.
 	PID  int64
 	Task string
 	// Cause is the killer's reason, "memory pressure for /kubepods.slice being
@@ -49,12 +48,12 @@ func (p *parser) unitOOM(number int, h *head, text []byte) {
 		return
 	}
 	message := string(text[:min(len(text), maxMessage)])
-	unit, said, ok := strings.Cut(message, ": ")
+	unit, event, ok := strings.Cut(message, ": ")
 	switch {
-	case !ok || unit == "" || strings.Contains(unit, " "):
-	case said == "A process of this unit has been killed by the OOM killer.":
+	case !ok || !isUnitName(unit):
+	case event == "A process of this unit has been killed by the OOM killer.":
 		p.oomUnit = unit
-	case unit == p.oomUnit && strings.HasPrefix(said, "Killing process ") && strings.HasSuffix(strings.TrimSuffix(said, "."), " with signal SIGKILL"):
+	case unit == p.oomUnit && strings.HasPrefix(event, "Killing process ") && strings.HasSuffix(strings.TrimSuffix(event, "."), " with signal SIGKILL"):
 		p.oomUnit = ""
 		p.userKill(number, h, UserKill{Killer: UnitOOM, Cgroup: unit, Cause: "an OOM kill of another process in the same unit", Text: message[:min(len(message), maxUserText)]})
 	}
@@ -68,8 +67,7 @@ func (p *parser) userKill(number int, h *head, k UserKill) {
 	}
 }
 
-// parseUserKill reads a message of a killer's. It is believed only under the name
-// of who writes such.
+// parseUserKill parses the message of a userspace OOM killer. It is trusted only under that program's syslog name.
 func parseUserKill(h *head, text []byte) (k UserKill, ok bool) {
 	message := text[:min(len(text), maxMessage)]
 	switch {
@@ -110,9 +108,10 @@ func parseOOMD(text string) (UserKill, bool) {
 // (unit.c).
 func parseUnitKill(text string) (UserKill, bool) {
 	unit, rest, ok := strings.Cut(text, ": systemd-oomd killed ")
-	isUnitName := unit != "" && !strings.Contains(unit, " ")
-	return UserKill{Killer: SystemdOOMD, Cgroup: unit}, ok && isUnitName && strings.Contains(rest, "process(es) in this unit")
+	return UserKill{Killer: SystemdOOMD, Cgroup: unit}, ok && isUnitName(unit) && strings.Contains(rest, "process(es) in this unit")
 }
+
+func isUnitName(text string) bool { return text != "" && !strings.Contains(text, " ") }
 
 // parseTalos reads `[talos] Sending SIGKILL to cgroup {…, "controller":
 // "runtime.OOMController", "cgroup": "/sys/fs/cgroup/PATH"}` (Talos 1.12 and 1.13,

@@ -5,8 +5,7 @@ import (
 	"math"
 )
 
-// A paste may have a line end wherever the width of a terminal was reached, or that of a
-// letter: there in place of a blank. Such lines are joined again.
+// A pasted log may be wrapped at a terminal's width, or at a space, as in an email. Such lines are joined again.
 
 // The widths that lines are thought to be wrapped at.
 const narrowest, widest = 60, 400
@@ -17,13 +16,13 @@ type wrapping struct {
 	words bool // at blanks, which are gone; a longer word stands alone
 }
 
-// wrapOf looks at a log's start, whose lines must have heads but for those that others go on
-// in. All of those that go on are as long as the longest line, or had no room for the next word.
+// wrapOf detects the wrapping from a log's start. Lines without a head are continuations, and each line before one is as long as the longest
+// line, or had no room for the next word.
 func wrapOf(start []byte) wrapping {
 	start = start[:bytes.LastIndexByte(start, '\n')+1] // the last may not be there to its end
 	longest, ofWords := 0, 0
 	shortest, room := math.MaxInt, math.MaxInt // of those that go on, alone and with the next word
-	headed, goOn, full := 0, 0, 0
+	headed, continuations, full := 0, 0, 0
 	var before []byte
 	for len(start) > 0 {
 		var line []byte
@@ -37,8 +36,8 @@ func wrapOf(start []byte) wrapping {
 		switch {
 		case hasHead(line):
 			headed++
-		case len(before) > 0 && isRest(line):
-			goOn++
+		case len(before) > 0 && canContinue(line):
+			continuations++
 			if len(before) == longest {
 				full++
 			}
@@ -47,14 +46,14 @@ func wrapOf(start []byte) wrapping {
 		before = line
 	}
 	inRange := func(width int) bool { return width >= narrowest && width <= widest }
-	tooFewHeads := headed == 0 || headed < goOn/4
-	tooFewContinuations := goOn == 0 || (goOn < 3 && headed < 3*goOn)
-	wrappedAtWords := goOn >= 2 && headed >= 3 && ofWords < room
+	tooFewHeads := headed == 0 || headed < continuations/4
+	tooShort := continuations < 3 && headed < 3*continuations
+	enoughSamples := continuations >= 2 && headed >= 3
 	switch {
-	case tooFewHeads || tooFewContinuations:
+	case continuations == 0 || tooFewHeads || tooShort:
 	case shortest == longest && inRange(longest):
 		return wrapping{width: longest}
-	case wrappedAtWords && inRange(room-1):
+	case enoughSamples && ofWords < room && inRange(room-1):
 		return wrapping{width: room - 1, words: true}
 	case full >= 3 && inRange(longest):
 		return wrapping{width: longest} // and some are of other programs
@@ -68,8 +67,8 @@ func cutLine(text []byte) (line, rest []byte) {
 	return bytes.TrimSuffix(line, []byte("\r")), rest
 }
 
-// isRest says whether a line without a head can be the rest of the one before.
-func isRest(line []byte) bool { return len(line) > 0 && line[0] != ' ' && line[0] != '\t' }
+// canContinue reports whether a line without a head can continue the previous one.
+func canContinue(line []byte) bool { return len(line) > 0 && line[0] != ' ' && line[0] != '\t' }
 
 // withWord is how long a line would be with the first word of the next.
 func withWord(line, next []byte) int {
@@ -107,11 +106,7 @@ func (l *lines) unwrap(line []byte) []byte {
 			next = next[:end+1]
 		}
 		more := bytes.TrimRight(next, "\r\n")
-		notContinuation := !isRest(more) && (l.wrap.words || len(more) == 0)
-		if len(more) > longest || notContinuation {
-			break
-		}
-		if hasHead(more) || !l.wrap.goesOn(piece, more) {
+		if len(more) > longest || !l.wrap.continuesIn(piece, more) {
 			break
 		}
 		if l.wrap.words {
@@ -125,10 +120,13 @@ func (l *lines) unwrap(line []byte) []byte {
 	return l.long
 }
 
-// goesOn says whether a line was wrapped into the next.
-func (w wrapping) goesOn(line, next []byte) bool {
+// continuesIn reports whether a line was wrapped into the next.
+func (w wrapping) continuesIn(line, next []byte) bool {
+	if len(next) == 0 || hasHead(next) {
+		return false
+	}
 	if w.words {
-		return withWord(line, next) > w.width
+		return canContinue(next) && withWord(line, next) > w.width
 	}
 	return len(line) == w.width
 }

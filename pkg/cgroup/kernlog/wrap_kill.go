@@ -5,12 +5,11 @@ import (
 	"slices"
 )
 
-// A few lines do not show the width at which they were wrapped. Those that name a victim
-// are joined all the same, for it is known how they go on.
+// A few lines are not enough to detect the wrap width. Lines that name a victim are joined anyway, because their format is known.
 
 // unwrapKill joins a line about a kill with those that complete it.
 func (l *lines) unwrapKill(line []byte) []byte {
-	const maxLines = 16 // lines that a record is wrapped into
+	const maxPieces = 16 // lines that a record is wrapped into
 	if !aboutVictim(line) {
 		return line
 	}
@@ -20,21 +19,21 @@ func (l *lines) unwrapKill(line []byte) []byte {
 	indent := joined[:len(joined)-len(bytes.TrimLeft(joined, " \t>"))]
 	whole, taken, used := []byte(nil), 0, 0
 	next, _ := l.in.Peek(maxMessage)
-	for n, at := 1, 0; n <= maxLines && at < len(next); n++ {
+	for n, at := 1, 0; n <= maxPieces && at < len(next); n++ {
 		end := bytes.IndexByte(next[at:], '\n') + 1
 		if end == 0 {
 			end = len(next) - at
 		}
 		more := bytes.TrimPrefix(bytes.TrimRight(next[at:at+end], "\r\n "), indent)
 		at += end
-		if len(more) == 0 || beginsRecord(more) {
+		if len(more) == 0 || startsRecord(more) {
 			break
 		}
 		if beginsWord(joined, more) {
 			joined = append(joined, ' ')
 		}
 		joined = append(joined, more...)
-		if namesVictim(joined) {
+		if isCompleteKillLine(joined) {
 			whole, taken, used = slices.Clone(joined), n, at
 		}
 	}
@@ -47,7 +46,13 @@ func (l *lines) unwrapKill(line []byte) []byte {
 	return l.long
 }
 
-// aboutVictim says whether a line begins to name whom the kernel kills.
+// startsRecord reports whether a line begins a new message.
+func startsRecord(line []byte) bool {
+	k, _ := kindOf(line)
+	return k != kindOther || aboutVictim(line) || hasHead(line)
+}
+
+// aboutVictim reports whether a line starts a message that names the OOM victim.
 func aboutVictim(line []byte) bool {
 	for _, phrase := range [...]string{"ut of memory: ", "Killed process ", "oom-kill:constraint="} {
 		if bytes.Contains(line, []byte(phrase)) {
@@ -57,27 +62,24 @@ func aboutVictim(line []byte) bool {
 	return false
 }
 
-func beginsRecord(line []byte) bool {
-	k, _ := kindOf(line)
-	return k != kindOther || aboutVictim(line) || hasHead(line)
-}
-
-// victimFields are what the kernel says of a victim, in its order.
+// victimFields are the fields of "Killed process", in the kernel's order.
 var victimFields = [...]string{"total-vm:", "anon-rss:", "file-rss:", "shmem-rss:", "UID:", "pgtables:", "oom_score_adj:"}
 
-// beginsWord says whether a line was wrapped at a blank.
+// beginsWord reports whether a line was wrapped at a space.
 func beginsWord(line, next []byte) bool {
 	line = bytes.TrimRight(line, " ")
-	beginsTaskName := next[0] == '(' && !bytes.HasSuffix(line, []byte(","))
-	if bytes.HasSuffix(line, []byte(" process")) || bytes.HasSuffix(line, []byte(" memory:")) || beginsTaskName {
+	if bytes.HasSuffix(line, []byte(" process")) || bytes.HasSuffix(line, []byte(" memory:")) {
+		return true
+	}
+	if next[0] == '(' && !bytes.HasSuffix(line, []byte(",")) { // the process name after the PID
 		return true
 	}
 	begins := func(word string) bool { return bytes.HasPrefix(next, []byte(word)) }
 	return slices.ContainsFunc(victimFields[:], begins) || slices.ContainsFunc([]string{"process ", "score ", "or sacrifice", "sacrifice ", "child"}, begins)
 }
 
-// namesVictim says whether a line about a kill is there to its end.
-func namesVictim(line []byte) bool {
+// isCompleteKillLine reports whether a line about a kill is complete.
+func isCompleteKillLine(line []byte) bool {
 	if _, record, ok := bytes.Cut(line, []byte("oom-kill:constraint=")); ok {
 		uid := bytes.LastIndex(record, []byte(",uid="))
 		return uid > 0 && isNumber(record[uid+len(",uid="):])
