@@ -530,7 +530,7 @@ func TestNodePodStays(t *testing.T) {
 	s := newPodServer(t)
 	s.sticky = 1 << 30
 	_, warned := s.read(t, t.Context(), Request{Nodes: []string{"n1"}})
-	if len(warned) != 1 || !strings.Contains(warned[0], "kubectl noderes cleanup") || !strings.Contains(warned[0], "it exits by itself within 300 s") || !strings.Contains(warned[0], errStays.Error()) {
+	if len(warned) != 1 || !strings.Contains(warned[0], "kubectl noderes cleanup") || !strings.Contains(warned[0], "it exits by itself within 300 s") || !strings.Contains(warned[0], errStillTerminating.Error()) {
 		t.Errorf("warned %q", warned)
 	}
 }

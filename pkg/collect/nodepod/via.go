@@ -74,7 +74,7 @@ func (v Via) Names(pod *corev1.Pod) bool {
 type View struct {
 	Container string
 	Root      string // "" for /
-	sees      int    // of the paths that a node pod mounts
+	sees      int    // of the paths that a debug pod mounts
 }
 
 // needed is what a view has to show at least.
