@@ -78,7 +78,7 @@ func TestPageIsNotForTerminals(t *testing.T) {
 }
 
 func TestArchiveBuffer(t *testing.T) {
-	b := archiveBuffer{most: 5}
+	b := archiveBuffer{limit: 5}
 	for _, text := range []string{"abc", "de", "f", "g"} {
 		if n, err := b.Write([]byte(text)); n != len(text) || err != nil {
 			t.Error(n, err)
