@@ -2,7 +2,7 @@ package plan
 
 import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 )
 
 // world is the cluster after the steps so far.

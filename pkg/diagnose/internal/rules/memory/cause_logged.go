@@ -3,7 +3,7 @@ package memory
 import (
 	"fmt"
 
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memsize"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
 	"github.com/noderes/kubectl-noderes/pkg/internal/program"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )

@@ -9,9 +9,9 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memsize"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/profile"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/watch"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/watch"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 

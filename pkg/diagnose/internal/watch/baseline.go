@@ -6,7 +6,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memsize"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
 )
 
 // baseline is how the subject did before the fix, as far as that is known.

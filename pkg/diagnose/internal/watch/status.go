@@ -8,7 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memsize"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
 )
 
 // update takes in the status of a pod.
