@@ -182,10 +182,10 @@ func TestUndoWritesOnlyWhatWasRead(t *testing.T) {
 // The rollout has deleted the pod by then, so a patch of it would fail.
 func TestUndoSkipsReplacedPods(t *testing.T) {
 	const key = "karpenter.sh/do-not-disrupt"
-	fix := change.AnnotatePods("shop", []string{"web-0"}, key, "true").Then(change.MergePatch(deploymentWeb, change.Field("true", "spec", "template", "metadata", "annotations", key)))
+	steps := change.AnnotatePods("shop", []string{"web-0"}, key, "true").Then(change.MergePatch(deploymentWeb, change.Field("true", "spec", "template", "metadata", "annotations", key)))
 	for _, deployments := range []string{web("", "", burstable, ""), "-"} {
 		s := scene{metadata: ofDeployment, lists: map[string]string{"deployments": deployments}}.snapshot(t)
-		if undo, _ := facts.NewUndoer(s).Undo(fix, nil); !strings.Contains(undo.Command, "deployment/web") || strings.Contains(undo.Command, "web-0") {
+		if undo, _ := facts.NewUndoer(s).Undo(steps, nil); !strings.Contains(undo.Command, "deployment/web") || strings.Contains(undo.Command, "web-0") {
 			t.Errorf("%+v", undo)
 		}
 	}

@@ -373,6 +373,7 @@ func TestChangeIsChecked(t *testing.T) {
 func TestChangeMeetsTheSchedulersFilters(t *testing.T) {
 	const large = `{metadata: {name: m, labels: {kubernetes.io/hostname: m}}, status: {allocatable: {cpu: 8, memory: 8Gi}}}`
 	const port = `{containerPort: 80, hostPort: 80}`
+	const excludesReplicas = `affinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [{topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: web}}}]}},`
 	withLarge := func(podOnIt string) map[string]string {
 		return map[string]string{"deployments": web("", "strategy: {type: Recreate},", guaranteed, ""), "nodes": large,
 			"pods": `{metadata: {namespace: shop, name: other, labels: {app: web}}, spec: {nodeName: m, ` + podOnIt + `}}`}
@@ -380,8 +381,8 @@ func TestChangeMeetsTheSchedulersFilters(t *testing.T) {
 	lowered, full := []string{inTemplate("Deployment", both("300Mi", "300Mi"))}, []string{inTemplate("Deployment", both("512Mi", "512Mi"))}
 	scenes := map[string]scene{
 		"host port is free":   {ports: port, lists: withLarge(""), edits: full},
-		"host port is in use": {ports: port, lists: withLarge(hostPort), edits: lowered, outcome: "admissible/NodeAllocatable"},
-		"anti-affinity":       {spec: antiAffinity, lists: withLarge(""), edits: lowered, outcome: "admissible/NodeAllocatable"},
+		"host port is in use": {ports: port, lists: withLarge(`containers: [{name: app, ports: [` + port + `]}]`), edits: lowered, outcome: "admissible/NodeAllocatable"},
+		"anti-affinity":       {spec: excludesReplicas, lists: withLarge(""), edits: lowered, outcome: "admissible/NodeAllocatable"},
 		"the old pod keeps the port": {ports: port, nodeMemory: "8Gi", lists: map[string]string{"deployments": web("", "", guaranteed, "")},
 			edits: full, outcome: "notChecked/NeedsAnotherNode"},
 	}

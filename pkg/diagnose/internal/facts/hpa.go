@@ -19,7 +19,6 @@ const ResetByHPA report.Reason = "ResetByHPA"
 
 const (
 	hpaKind       = "HorizontalPodAutoscaler"
-	hpaResource   = "horizontalpodautoscalers"
 	hpasNotListed = "HPAs were not read."
 )
 

@@ -13,6 +13,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
+// hpaResource is the name of the list in a snapshot.
+const hpaResource = "horizontalpodautoscalers"
+
 // HPA forecasts what a HorizontalPodAutoscaler does when requests change.
 type HPA struct {
 	*autoscalingv2.HorizontalPodAutoscaler

@@ -12,12 +12,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-const (
-	// NeededToStart is below what a runtime and its hooks need: runc takes up to 12Mi, NVIDIA's hook some 30Mi.
-	NeededToStart = 48 << 20
-	// enoughToStart is the limit to propose.
-	enoughToStart = "64Mi"
-)
+// NeededToStart is below what a runtime and its hooks need: runc takes up to 12Mi, NVIDIA's hook some 30Mi.
+const NeededToStart = 48 << 20
+
+// enoughToStart is the limit to propose.
+const enoughToStart = "64Mi"
 
 // LimitTooSmall explains by a message of the runtime a container, or the sandbox for "", that cannot be made within its memory limit.
 func (c *Pod) LimitTooSmall(container, message string, f *report.Finding) bool {

@@ -85,34 +85,34 @@ func (o *Overlay) addReplica(pdb *policyv1.PodDisruptionBudget, held, selected [
 		}) {
 		return nil
 	}
-	fix := FixOption{Target: WorkloadName(pod), Action: fmt.Sprintf("scale to %d", replicas), Remedy: report.Remedy{
+	option := FixOption{Target: WorkloadName(pod), Action: fmt.Sprintf("scale to %d", replicas), Remedy: report.Remedy{
 		Summary: fmt.Sprintf("Scale the workload to %d replicas, one more than minAvailable: %d.", replicas, s.DesiredHealthy),
 		Effect:  "with all replicas healthy, the PodDisruptionBudget allows 1 eviction"}}
 	w, _ := o.in.workloadOf(pod)
 	if owner := facts.WrittenBy(w.Meta); owner != nil {
-		fix.Summary = fmt.Sprintf("Configure %s %s for %d replicas, one more than minAvailable: %d. Its operator would revert a direct scale.", owner.Kind, check.Cut(owner.Name, 80), replicas, s.DesiredHealthy)
-		fix.Steps = change.OpenEditor(change.Object{APIVersion: owner.APIVersion, Kind: owner.Kind, Namespace: pdb.Namespace, Name: owner.Name})
-		return []FixOption{fix}
+		option.Summary = fmt.Sprintf("Configure %s %s for %d replicas, one more than minAvailable: %d. Its operator would revert a direct scale.", owner.Kind, check.Cut(owner.Name, 80), replicas, s.DesiredHealthy)
+		option.Steps = change.OpenEditor(change.Object{APIVersion: owner.APIVersion, Kind: owner.Kind, Namespace: pdb.Namespace, Name: owner.Name})
+		return []FixOption{option}
 	}
 	if !rollsOut(w) {
-		return []FixOption{fix}
+		return []FixOption{option}
 	}
-	fix.Steps, fix.Risk, fix.Planned = change.Scale(w.Object, replicas), report.PodsMove, true
+	option.Steps, option.Risk, option.Planned = change.Scale(w.Object, replicas), report.PodsMove, true
 	// Only plan lists StatefulSets, so the present replicas are taken from the PodDisruptionBudget.
 	if w.Kind == workload.StatefulSet.Kind && len(selected) == int(s.ExpectedPods) {
-		fix.Steps = fix.Steps.UndoneBy(change.Scale(w.Object, int64(s.ExpectedPods)))
+		option.Steps = option.Steps.UndoneBy(change.Scale(w.Object, int64(s.ExpectedPods)))
 	}
 	switch {
 	case w.Kind == workload.StatefulSet.Kind:
-		fix.Planned = false
-		fix.Warn(report.CautionPrecondition, "Do this only if the application replicates its data: the new pod starts without any.")
+		option.Planned = false
+		option.Warn(report.CautionPrecondition, "Do this only if the application replicates its data: the new pod starts without any.")
 	case s.ExpectedPods <= 1 && (w.RolloutCausesDowntime() || slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.PersistentVolumeClaim != nil })):
-		fix.Planned = false
-		fix.Warn(report.CautionPrecondition, "Do this only if two replicas of the application can run at once, and share its volumes.")
+		option.Planned = false
+		option.Warn(report.CautionPrecondition, "Do this only if two replicas of the application can run at once, and share its volumes.")
 	}
-	fix.Remedy = facts.CheckReplicas(o.in.Snap, fix.Remedy)
-	fix.Planned = fix.Planned && !check.Failed(fix.Remedy)
-	return []FixOption{fix}
+	option.Remedy = facts.CheckReplicas(o.in.Snap, option.Remedy)
+	option.Planned = option.Planned && !check.Failed(option.Remedy)
+	return []FixOption{option}
 }
 
 // allowOne has the budget allow one pod to be unavailable, where it does not do so already. For pods without a scale that takes a

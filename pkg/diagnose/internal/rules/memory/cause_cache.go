@@ -53,7 +53,7 @@ func atDevShm(c *facts.Pod, v corev1.Volume) bool {
 }
 
 // volumeFix adds a volume's size to the limit. One that can fill the whole limit moves to disk, unless it has to be in memory.
-func volumeFix(c *facts.Pod, k facts.Container, v corev1.Volume, limit uint64) (fix report.Remedy, shortFix string) {
+func volumeFix(c *facts.Pod, k facts.Container, v corev1.Volume, limit uint64) (remedy report.Remedy, shortFix string) {
 	size := uint64(0)
 	if v.EmptyDir.SizeLimit != nil {
 		size = uint64(max(v.EmptyDir.SizeLimit.Value(), 0))
@@ -68,8 +68,8 @@ func volumeFix(c *facts.Pod, k facts.Container, v corev1.Volume, limit uint64) (
 		}
 		return report.Remedy{Summary: "Raise limits.memory by the size of the volume."}, "raise the memory limit"
 	}
-	fix = c.Configure(fmt.Sprintf("Move volume %s to disk. In memory, it can fill the whole limit.", v.Name), change.Resources{Volume: v.Name, OnDisk: true})
-	return memsize.Warn(fix, "The files then go to the node's disk: delete old ones, and keep secrets out of them."), "move the volume to disk"
+	remedy = c.Configure(fmt.Sprintf("Move volume %s to disk. In memory, it can fill the whole limit.", v.Name), change.Resources{Volume: v.Name, OnDisk: true})
+	return memsize.Warn(remedy, "The files then go to the node's disk: delete old ones, and keep secrets out of them."), "move the volume to disk"
 }
 
 // sharedBuffers: PostgreSQL's buffer pool is shared memory, which the kernel cannot reclaim.

@@ -61,7 +61,7 @@ func sizedByNode(u full) (cause, bool) {
 		return cause{}, false
 	}
 	why := cause{reason: reasonSizedByNode, shortFix: "set " + s.Label(), most: report.Likely, because: s.Because, text: s.Origin()}
-	fix, virtual := s.Remedy(u.limit), u.virtual()
+	remedy, virtual := s.Remedy(u.limit), u.virtual()
 	switch s.Follows {
 	case program.NodeMemory:
 		ok = !s.Guess && nodeMemory(u.Pod) > u.limit/2*3
@@ -73,7 +73,7 @@ func sizedByNode(u full) (cause, bool) {
 		threads, counted := u.program().CPU()
 		want := u.ownCPUs()
 		ok = counted && threads.Name == s.Name && s.Role != program.Workers && !s.Guess && u.nodeCPUs() >= 4*want
-		why.reason, why.text, fix = reasonWorkerPerCPU, fmt.Sprintf("%s, of which there are %d", why.text, u.nodeCPUs()), threads.Remedy(want)
+		why.reason, why.text, remedy = reasonWorkerPerCPU, fmt.Sprintf("%s, of which there are %d", why.text, u.nodeCPUs()), threads.Remedy(want)
 	}
 	if !ok {
 		return cause{}, false
@@ -84,7 +84,7 @@ func sizedByNode(u full) (cause, bool) {
 	if u.killed && virtual/4 >= u.limit {
 		why.text += fmt.Sprintf(". %s had reserved %s", u.name(), memsize.Text(virtual))
 	}
-	why.remedies = u.bySetting(fix, "If it is set already")
+	why.remedies = u.bySetting(remedy, "If it is set already")
 	return why, true
 }
 

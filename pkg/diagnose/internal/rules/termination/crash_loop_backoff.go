@@ -98,8 +98,8 @@ func backOffTimes(c *facts.Pod, f *report.Finding, k facts.Container, rule kubel
 		if signal, ok := facts.SignalOf(end.ExitCode); ok {
 			f.Headline = fmt.Sprintf("terminated by %s (exit code %d), %s", signal.Name, end.ExitCode, restarts)
 		}
-		fix := afterEnd(c, f, k, end, "Check the log for the cause of the exit.")
-		f.Remedies = []report.Remedy{c.LastLog(k.Name, fix)}
+		advice := afterEnd(c, f, k, end, "Check the log for the cause of the exit.")
+		f.Remedies = []report.Remedy{c.LastLog(k.Name, advice)}
 		if said := lastLine(end.Message); said != "" {
 			f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(said)), {Name: "exited", Text: fmt.Sprintf("code %d, %s", end.ExitCode, restarts)}}
 		}

@@ -54,13 +54,13 @@ func programEnded(c *facts.Pod) []report.Finding {
 			"The main process of container %s exited at %s with code %d. The program set that code itself; an OOM kill or another signal would not produce it. %s",
 			k.Name, check.UTC(end.FinishedAt.Time), end.ExitCode, again), c.EndEvidence(k, "the program set this exit code; no signal produces it"))
 		f.Reason, f.Key = report.Reason(end.Reason), fmt.Sprint(end.ExitCode)
-		fix := "Check the log for the cause of the exit. An unavailable dependency is a common cause."
+		advice := "Check the log for the cause of the exit. An unavailable dependency is a common cause."
 		f.Headline = fmt.Sprintf("the main process exited with code %d", end.ExitCode)
 		if k.Init && !k.Sidecar {
 			f.Headline = fmt.Sprintf("the init container exited with code %d; the other containers never started", end.ExitCode)
 		}
 		if shell, ok := shellCodes[end.ExitCode]; ok {
-			f.Headline, fix = fmt.Sprintf("%s (exit code %d)", shell.said, end.ExitCode), shell.fix
+			f.Headline, advice = fmt.Sprintf("%s (exit code %d)", shell.said, end.ExitCode), shell.fix
 		}
 		if over {
 			f.State = "ended"
@@ -70,10 +70,10 @@ func programEnded(c *facts.Pod) []report.Finding {
 		}
 		f.Figures = append(f.Figures, exits.Figures(c, k, "exited", "")...)
 		if quits {
-			f.Headline, fix = "the main process exits successfully (exit code 0) and is restarted", "Use a long-running command, or run the workload as a Job. If the process should keep running, check the log for why it exits."
+			f.Headline, advice = "the main process exits successfully (exit code 0) and is restarted", "Use a long-running command, or run the workload as a Job. If the process should keep running, check the log for why it exits."
 		}
-		fix = afterEnd(c, &f, k, end, fix)
-		f.Remedies = []report.Remedy{c.LastLog(k.Name, fix)}
+		advice = afterEnd(c, &f, k, end, advice)
+		f.Remedies = []report.Remedy{c.LastLog(k.Name, advice)}
 		out = append(out, f)
 	}
 	return out

@@ -62,17 +62,17 @@ func fixExhausted(c *facts.Pod, k facts.Container, said complaint, f *report.Fin
 		}
 		return
 	}
-	fix := said.Fix
+	advice := said.Fix
 	if volume, ok := volumeAt(c, k, memsize.DevShm); ok && said.Reason == "SharedMemoryFull" {
-		fix = fmt.Sprintf("Raise limits.memory, which also limits volume %s at /dev/shm.", volume)
+		advice = fmt.Sprintf("Raise limits.memory, which also limits volume %s at /dev/shm.", volume)
 	}
 	if said.Reason == "ThreadLimit" && c.ConfigErr == nil && c.Config.PodPidsLimit > 0 {
 		limit := fmt.Sprint(c.Config.PodPidsLimit)
 		f.Because = append(f.Because, c.ConfigEvidence("podPidsLimit", limit, "maximum processes and threads per pod on this node"))
 		f.Figures = append(f.Figures, report.Figure{Name: "limit", Text: limit + " processes and threads per pod (the kubelet's podPidsLimit)"})
-		fix = "Raise podPidsLimit in the kubelet configuration, or start fewer threads. The container runtime may enforce an even lower limit."
+		advice = "Raise podPidsLimit in the kubelet configuration, or start fewer threads. The container runtime may enforce an even lower limit."
 	}
-	f.Remedies = []report.Remedy{c.LastLog(k.Name, fix)}
+	f.Remedies = []report.Remedy{c.LastLog(k.Name, advice)}
 	if limit := memsize.Bytes(k.Resources.Limits); said.Reason == "ChildKilled" && limit > 0 {
 		want := memsize.Resources(k.Resources, memsize.StepOn(c, limit))
 		f.Remedies = []report.Remedy{c.Change(k.Name, fmt.Sprintf("Raise limits.memory to %s, or start fewer processes at once. The kernel kills one of them when the limit is reached.", want.Limits.Memory()), want.Requests, want.Limits)}
