@@ -8,7 +8,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -56,7 +56,7 @@ func TestFixChecksKeepTheRemediesOfLessEvidence(t *testing.T) {
 func TestFixChecksFailAPolicyThatRejectsThePod(t *testing.T) {
 	f := leadingFinding(t, "932-nic-pulls-cpus-across-numa/bundle", "net", "dataplane-1")
 	first, last := f.Remedies[0], f.Remedies[len(f.Remedies)-1]
-	if len(first.Edits) > 0 || check.Failed(first) || !check.Failed(last) || last.Check.Reason != managers.PodWouldBeRejected {
+	if len(first.Edits) > 0 || check.Failed(first) || !check.Failed(last) || last.Check.Reason != nodefix.PodWouldBeRejected {
 		t.Errorf("remedies %+v", f.Remedies)
 	}
 }

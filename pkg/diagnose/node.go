@@ -9,10 +9,10 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/nodes"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
@@ -62,7 +62,7 @@ func Node(s *snapshot.Snapshot, name string, o Options) (report.Report, error) {
 	q.Describe = func(findings []report.Finding, lead int, d *check.Draft) {
 		describeNode(n, findings, lead, d)
 		if verdict() != nil {
-			scaledown.FoldBlockers(removal.blockers(name, findings), findings, lead, d)
+			foldBlockers(removal.blockers(name, findings), findings, lead, d)
 			removal.withholdFutileFix(name, findings, d)
 		}
 		placed = managers.Of(n).Placement(n.Pods)
@@ -94,7 +94,7 @@ func nodeQuestion(n *facts.Node) check.Question {
 	return check.Question{
 		Run: func() []report.Finding {
 			found := check.Apply(nodeRules, n)
-			n.DoubtConfig(found)
+			diagnosis.DoubtConfig(n, found)
 			return found
 		},
 		Combine: check.Combiners(n, nodeCombiners),

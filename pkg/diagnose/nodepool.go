@@ -140,7 +140,7 @@ func (r *Removal) poolQuestion(s *snapshot.Snapshot, kind report.Kind, name stri
 				r.withholdFutileFix(node.Name, r.Node(node.Name), d)
 			}
 			if pool.Summary != nil {
-				scaledown.DescribePool(title, pool.Summary, findings, lead, d)
+				describePool(title, pool.Summary, findings, lead, d)
 				if scaledown.NeededNodes(pool.Summary) > 0 && len(d.Figures) < report.MaxFigures && !d.Code.Has(report.Churn) {
 					d.Figures = append(d.Figures, plan.IdleFigures(r.Cluster, name)...)
 				}

@@ -8,6 +8,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/coverage"
@@ -81,7 +82,7 @@ func podQuestion(c *facts.Pod, o Options) check.Question {
 	return check.Question{
 		Run: func() []report.Finding {
 			found := check.Apply(podRules, c)
-			c.DoubtConfig(found)
+			diagnosis.DoubtConfig(c.Node, found)
 			return found
 		},
 		Combine: check.Combiners(c, slices.Concat(presentCombiners, []check.Combiner[*facts.Pod]{withHistory}, podCombiners)),

@@ -9,6 +9,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
@@ -21,13 +23,13 @@ func settleFixes(s *snapshot.Snapshot, findings []report.Finding) {
 	for i := range findings {
 		remedies := slices.Clone(findings[i].Remedies) // findings can share them
 		for j, r := range remedies {
-			switch r = facts.CheckReplicas(s, facts.OnPlatform(s, r)); {
+			switch r = fix.CheckReplicas(s, nodefix.OnPlatform(s, r)); {
 			case check.Failed(r):
 				r = report.Remedy{Summary: r.Summary, Check: r.Check}
 			case r.Check != nil && r.Check.Reason == reasonPoolFromFile: // the snapshot does not have what it edits
 			case len(r.Steps.Edits()) > 0:
 				outcome := *cmp.Or(r.Check, &report.Check{Outcome: report.NotChecked, Reason: report.NotSimulated, Detail: "This kind of change is not simulated."})
-				outcome.Forbidden = access().Forbidden(r.Steps)
+				outcome.Forbidden = fix.Forbidden(access(), r.Steps)
 				var err error
 				if r.Steps, err = resolved(s, r.Steps); err != nil {
 					outcome = report.Check{Outcome: report.NotChecked, Reason: "EditDoesNotApply", Detail: "The patch does not apply: " + check.Clip(err.Error()) + ".", Forbidden: outcome.Forbidden}
@@ -41,8 +43,8 @@ func settleFixes(s *snapshot.Snapshot, findings []report.Finding) {
 			if r.Check != nil && r.Check.Reason == reasonPoolFromFile {
 				before = nil // the cluster's NodePool does not have the file's values
 			}
-			r.Undo, r.Cautions = facts.NewUndoer(before).Undo(r.Steps, r.Cautions)
-			r.Undo = facts.UndoSettings(r.Undo, r.Settings)
+			r.Undo, r.Cautions = fix.NewUndoer(before).Undo(r.Steps, r.Cautions)
+			r.Undo = fix.UndoSettings(r.Undo, r.Settings)
 			remedies[j] = check.Spelled(r)
 		}
 		findings[i].Remedies = remedies

@@ -54,7 +54,7 @@ func (r *Removal) blockers(name string, found []report.Finding) []scaledown.Caus
 // withholdFutileFix keeps a fix that does not free a node out of the answer. That of a cordoned node is for its drain.
 func (r *Removal) withholdFutileFix(name string, found []report.Finding, d *check.Draft) {
 	if v := r.verdictOf(name, found); v != nil && v.Verdict != report.FateLeaving && !r.cordoned(name) {
-		scaledown.WithholdFutileFix(*v, r.blockers(name, found), d)
+		withholdFutileFix(*v, r.blockers(name, found), d)
 	}
 }
 

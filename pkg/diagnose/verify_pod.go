@@ -7,6 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/admission"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/placement"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -22,7 +23,7 @@ func verifyPod(pod *facts.Pod, findings []report.Finding) {
 		}
 		var remedies []report.Remedy
 		for _, r := range f.Remedies {
-			remedies = append(remedies, facts.CheckChange(r, replayKubelet)...)
+			remedies = append(remedies, fix.CheckChange(r, replayKubelet)...)
 		}
 		findings[i].Remedies = remedies
 	}

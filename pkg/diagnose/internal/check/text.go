@@ -3,6 +3,7 @@ package check
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -215,3 +216,7 @@ func Times(n uint64) string {
 
 // LongestHeadline leaves room for it on a line of 80 cells.
 const LongestHeadline = 78
+
+func Sentences(parts ...string) string {
+	return strings.Join(slices.DeleteFunc(parts, func(s string) bool { return s == "" }), " ")
+}

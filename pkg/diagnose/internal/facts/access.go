@@ -54,26 +54,4 @@ func (a Access) Allowed(verb string, o change.Object, subresource string) Answer
 	return No
 }
 
-// Forbidden lists the permissions that the user is known to lack for the commands of a fix, such as "patch pods/resize".
-func (a Access) Forbidden(steps change.Steps) []string {
-	var out []string
-	for _, step := range steps {
-		if len(step.Pipeline) == 0 {
-			continue // made in Git or on the node
-		}
-		for _, e := range step.Edits {
-			verb := "patch"
-			if e.Type == change.TypeCreate || e.Type == change.TypeDelete {
-				verb = string(e.Type)
-			}
-			permission := verb + " " + e.Resource()
-			if e.Subresource != "" {
-				permission += "/" + e.Subresource
-			}
-			if e.Kind != change.KubeletKind && a.Allowed(verb, e.Object, e.Subresource) == No && !slices.Contains(out, permission) {
-				out = append(out, permission)
-			}
-		}
-	}
-	return out
-}
+var AccessOf = OfNode(func(n *Node) Access { return ReadAccess(n.Snap) })

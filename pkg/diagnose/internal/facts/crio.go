@@ -27,8 +27,8 @@ func (c *Pod) HasSharedCPUs(container string) bool {
 	return c.Object.Annotations["cpu-shared.crio.io/"+container] == "enable" && c.onCRIO()
 }
 
-// setByCRIO reports whether CRI-O does not take a cgroup file of the pod from its spec.
-func (c *Pod) setByCRIO(file string) bool {
+// SetByCRIO reports whether CRI-O does not take a cgroup file of the pod from its spec.
+func (c *Pod) SetByCRIO(file string) bool {
 	switch file {
 	case "cpu.weight":
 		return c.Partitioned()

@@ -1,47 +1,6 @@
 package facts
 
-import (
-	"fmt"
-	"slices"
-
-	corev1 "k8s.io/api/core/v1"
-
-	"github.com/noderes/kubectl-noderes/pkg/change"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
-	"github.com/noderes/kubectl-noderes/pkg/disruption/drain"
-	"github.com/noderes/kubectl-noderes/pkg/report"
-)
-
-// Drain empties the node, with the flags that kubectl needs for its pods. caution
-// says what goes wrong without a drain, and replaces the general warning.
-func (n *Node) Drain(summary, caution string) report.Remedy {
-	pods := make([]*corev1.Pod, len(n.Pods))
-	for i := range n.Pods {
-		pods[i] = &n.Pods[i]
-	}
-	plan := drain.PlanOf(pods, drain.Lookup{Minor: n.ServerMinor()})
-	if !slices.Contains(plan.Flags, drain.IgnoreDaemonSets) {
-		plan.Flags = slices.Insert(plan.Flags, 0, drain.IgnoreDaemonSets) // a DaemonSet may be added meanwhile
-	}
-	cautions := report.Warn(report.CautionRestart, "A drain evicts the pods of the node. They stay Pending unless other nodes have free capacity.")
-	if caution != "" {
-		cautions = report.Warn(report.CautionPrecondition, caution)
-	}
-	if len(plan.Emptied) > 0 {
-		cautions = cautions.Warn(report.CautionDataLoss, fmt.Sprintf("%s deletes the emptyDir data of %s.", plan.EmptyDirFlag, check.Plural(len(plan.Emptied), "pod")))
-	}
-	if len(plan.Lost) > 0 {
-		cautions = cautions.Warn(report.CautionDataLoss, fmt.Sprintf("%s deletes %s that no controller recreates.", drain.Force, check.Plural(len(plan.Lost), "pod")))
-	}
-	steps := change.Kubectl(change.Deletes, "", append([]string{"drain", n.Name}, plan.Flags...)...).Irreversible("Evicted pods do not return to the node.")
-	if n.Object != nil && !n.Object.Spec.Unschedulable {
-		steps = steps.UndoneBy(change.Uncordon(n.Name))
-	}
-	if len(plan.Emptied)+len(plan.Lost) > 0 {
-		steps = steps.Destructive(change.Describe(change.Node(n.Name)))
-	}
-	return report.Remedy{Summary: summary, Steps: steps, Cautions: cautions}
-}
+import "github.com/noderes/kubectl-noderes/pkg/disruption/drain"
 
 // KubeletMinor is the kubelet's own minor version, unlike Rules.Minor, which is the nearest one that can be replayed.
 func (n *Node) KubeletMinor() int {

@@ -3,8 +3,6 @@ package facts
 import (
 	"fmt"
 	"slices"
-	"strconv"
-	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -37,35 +35,6 @@ func (n *Node) ScaledPeriod(now cgroup.CPUMax) (report.Evidence, bool) {
 		}
 	}
 	return report.Evidence{}, false
-}
-
-// FilesDiffer compares files of the pod's slice and of its containers' scopes.
-func (c *Pod) FilesDiffer(code report.Code, files ...string) []report.Finding {
-	if c.GroupsErr != nil || c.Ended() {
-		return nil
-	}
-	files = slices.DeleteFunc(slices.Clone(files), c.setByCRIO)
-	var out []report.Finding
-	for _, want := range withDefaults(c.PodWants(), files) {
-		out = append(out, c.Compare(code, c.Subject(""), "the pod's cgroup", c.Groups.Pod, want)...)
-	}
-	for _, k := range c.Containers() {
-		groups, ok := c.GroupsOf(k.Name)
-		if !ok {
-			continue
-		}
-		for _, want := range withDefaults(c.ContainerWants(k.Name), files) {
-			if want.File == "memory.oom.group" && c.SubgroupUnread(k.Name) {
-				continue
-			}
-			out = append(out, c.Compare(code, c.Subject(k.Name), "container "+k.Name, groups.Binding(want.File), want)...)
-		}
-	}
-	if len(out) > 0 && c.ClaimsCount() {
-		c.Gaps.AddText("status.extraNodeAllocatableResources", "not read", "whether "+check.Join(files)+" of pod "+c.Object.Name+" differ from the spec by what its resource claims add to it", "")
-		return nil
-	}
-	return out
 }
 
 // ClaimsCount says whether the CPUs and memory of a pod can include some of its
@@ -101,21 +70,6 @@ func (c *Pod) ContainerWants(name string) []cgroup.FileValues {
 			if values, err := cgroup.ContainerValues(c.Object, name, view, s); err == nil {
 				out = Merge(out, values)
 			}
-		}
-	}
-	return out
-}
-
-// withDefaults selects files, and adds those that nobody writes with what a new
-// cgroup holds.
-func withDefaults(wants []cgroup.FileValues, files []string) []cgroup.FileValues {
-	var out []cgroup.FileValues
-	for _, file := range files {
-		i := slices.IndexFunc(wants, func(w cgroup.FileValues) bool { return w.File == file })
-		if i >= 0 {
-			out = append(out, wants[i])
-		} else if text, ok := cgroup.DefaultText(file); ok {
-			out = append(out, cgroup.FileValues{File: file, Accept: []cgroup.Value{{Text: text, Rule: "never set"}}})
 		}
 	}
 	return out
@@ -163,118 +117,6 @@ func Merge(a, b []cgroup.FileValues) []cgroup.FileValues {
 	return a
 }
 
-// Compare gives a finding if the file holds none of the accepted values. A
-// file that was not read says nothing.
-func (n *Node) Compare(code report.Code, subject report.Subject, who string, g cgroup.Group, want cgroup.FileValues) []report.Finding {
-	got, err := fileText(g, want.File)
-	if len(want.Accept) == 0 {
-		return nil
-	}
-	if err != nil {
-		n.Gaps.AddError(n.FilePath(g.File(want.File)), err, want.File+" of "+who+" is not compared with the spec", "")
-		return nil
-	}
-	if slices.ContainsFunc(want.Accept, func(v cgroup.Value) bool {
-		return v.Text == got || noQuota(want.File, v.Text) && noQuota(want.File, got)
-	}) {
-		return nil
-	}
-	confidence := report.Proven
-	if want.File == "cpu.max" && n.ConfigErr != nil || n.configFile != "" {
-		confidence = report.Likely // the period, cpuCFSQuota and reservations may be others
-	}
-	f := report.NewFinding(code, confidence, subject, fmt.Sprintf("%s of %s is %q, where the kubelet and the runtime write %s.", want.File, who, got, Alternatives(want.Accept)),
-		n.FileEvidence(g.File(want.File), "", got, "matches neither the spec, nor the allocated resources, nor what the runtime reports"))
-	f.Headline = fileHeadline(want.File, got, want.Accept[0].Text)
-	var sums []string
-	for _, v := range want.Accept {
-		if v.Arithmetic != "" {
-			sums = append(sums, v.Arithmetic)
-		}
-	}
-	f.Arithmetic = strings.Join(sums, "; ")
-	f.Remedies = []report.Remedy{{
-		Summary: "Find what else writes " + want.File + ": a systemd drop-in, an NRI plugin, a manual change, or a runtime that was replaced under the running container.",
-		Effect:  "Restarting the container (for the pod's own cgroup: deleting the pod) makes the kubelet and the runtime rewrite it.",
-	}}
-	if now, err := g.CPUMax(); err == nil && want.File == "cpu.max" {
-		if e, ok := n.ScaledPeriod(now); ok {
-			f.Because = append(f.Because, e)
-			f.Remedies = []report.Remedy{{
-				Summary: "Set a longer cpuCFSQuotaPeriod. The kernel's timer could not keep up, and doubled the period and the quota.",
-				Effect:  "The limit in CPUs is the same; only the periods are longer.",
-			}}
-		}
-	}
-	return []report.Finding{f}
-}
-
-// noQuota says whether a text of cpu.max is no quota: the period beside it then has no
-// effect, and systemd writes its own one of 100 ms.
-func noQuota(file, text string) bool {
-	return file == "cpu.max" && strings.HasPrefix(text, "max ")
-}
-
-// Alternatives lists accepted values with the rule each comes from.
-func Alternatives(values []cgroup.Value) string {
-	var parts []string
-	for _, v := range values {
-		if v.Rule == "" {
-			parts = append(parts, fmt.Sprintf("%q", v.Text))
-			continue
-		}
-		parts = append(parts, fmt.Sprintf("%q (%s)", v.Text, v.Rule))
-	}
-	if len(parts) == 1 {
-		return parts[0]
-	}
-	return strings.Join(parts[:len(parts)-1], ", ") + " or " + parts[len(parts)-1]
-}
-
-// fileText is what a file that [cgroup.FileValues] names holds, in the kernel's
-// spelling. A file that its own reader cannot make sense of differs from
-// nothing: it was not understood.
-func fileText(g cgroup.Group, file string) (string, error) {
-	switch file {
-	case "cpu.max":
-		v, err := g.CPUMax()
-		return v.String(), err
-	case "cpu.weight":
-		v, err := g.CPUWeight()
-		return strconv.FormatUint(v, 10), err
-	case "memory.oom.group":
-		v, err := g.MemoryOOMGroup()
-		if v {
-			return "1", err
-		}
-		return "0", err
-	}
-	read, ok := map[string]func() (cgroup.Limit, error){
-		"memory.max": g.MemoryMax, "memory.high": g.MemoryHigh, "memory.low": g.MemoryLow, "memory.min": g.MemoryMin,
-	}[file]
-	if !ok {
-		return g.Text(file)
-	}
-	v, err := read()
-	return v.String(), err
-}
-
-func (n *Node) KubepodsDiffer(code report.Code, files ...string) []report.Finding {
-	g, ok := n.Kubepods()
-	if !ok || n.Object == nil || n.ConfigErr != nil {
-		return nil
-	}
-	var out []report.Finding
-	wants := n.KubepodsWants()
-	if wants == nil {
-		return nil
-	}
-	for _, want := range withDefaults(wants, files) {
-		out = append(out, n.Compare(code, n.Subject(), "the cgroup of all pods", g, want)...)
-	}
-	return out
-}
-
 // KubepodsWants is what kubepods should hold by configuration and capacity.
 func (n *Node) KubepodsWants() []cgroup.FileValues {
 	capacity := n.Object.Status.Capacity
@@ -291,45 +133,4 @@ func (n *Node) KubepodsWants() []cgroup.FileValues {
 	cpu := reserved[corev1.ResourceCPU]
 	res.CPUReserved = cpu.Quantity.MilliValue()
 	return cgroup.NodeValues(res, nil, cgroup.Desired, n.Settings("")).Kubepods
-}
-
-// fileHeadline sets a cgroup file's value against the one that belongs there, in the
-// words of a pod's spec where there are some.
-func fileHeadline(file, got, want string) string {
-	name, read := file, func(text string) string { return text }
-	switch file {
-	case "cpu.max":
-		name, read = "CPU limit", func(text string) string {
-			var quota, period float64
-			if n, err := fmt.Sscanf(text, "%f %f", &quota, &period); n == 2 && err == nil && period > 0 {
-				return check.Cores(quota / period)
-			}
-			return "none"
-		}
-	case "cpu.weight":
-		name = "CPU weight"
-	case "memory.max", "memory.high", "memory.low", "memory.min", "memory.swap.max":
-		if file == "memory.max" {
-			name = "memory limit"
-		} else if file == "memory.swap.max" {
-			name = "swap limit"
-		}
-		read = func(text string) string {
-			if bytes, err := strconv.ParseUint(text, 10, 64); err == nil && bytes > 0 {
-				return check.Bytes(bytes)
-			}
-			return map[string]string{"max": "none"}[text] + map[string]string{"0": "0"}[text]
-		}
-	}
-	if file == "cpu.max" && read(got) == read(want) {
-		name, read = "CFS period", func(text string) string {
-			_, period, _ := strings.Cut(text, " ")
-			usec, _ := strconv.ParseUint(period, 10, 64)
-			return check.Usec(float64(usec))
-		}
-	}
-	if a, b := read(got), read(want); a != b {
-		return fmt.Sprintf("%s is %s, but the kubelet sets %s", name, a, b)
-	}
-	return fmt.Sprintf("%s is %q, but the kubelet sets %q", name, got, want)
 }

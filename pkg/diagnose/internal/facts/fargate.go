@@ -1,28 +1,8 @@
 package facts
 
-import (
-	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/api/resource"
-
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/policy"
-)
-
 // OnFargate reports whether EKS Fargate runs the pod. It gives each pod a machine of the size of its requests, which must equal
 // its limits, so the present node says nothing about the next pod (Amazon EKS User Guide, Fargate Pod configuration).
 func (c *Pod) OnFargate() bool {
 	return c.Object.Spec.SchedulerName == "fargate-scheduler" || c.Object.Labels["eks.amazonaws.com/fargate-profile"] != "" ||
 		c.Node.Object != nil && c.Node.Object.Labels["eks.amazonaws.com/compute-type"] == "fargate"
-}
-
-// beyondFargate is set if the pod requests more than the largest machine has. Fargate keeps 256Mi of its 120Gi.
-func beyondFargate(pod *corev1.Pod) *policy.Violation {
-	largest := corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("16"), corev1.ResourceMemory: resource.MustParse("122624Mi")}
-	over := above(SchedulerRequests(pod), largest)
-	for _, name := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory} {
-		if _, exceeds := over[name]; exceeds {
-			most := largest[name]
-			return &policy.Violation{Reason: NodeAllocatable, Resource: name, By: "Fargate", Detail: "has no machine with more " + string(name) + " than " + most.String()}
-		}
-	}
-	return nil
 }

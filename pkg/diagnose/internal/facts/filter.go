@@ -88,7 +88,7 @@ func Replicas(pod *corev1.Pod, node Fit) (int64, Misfit) {
 	if i := slices.IndexFunc(misfits, func(m Misfit) bool { return m.Predicate != NodeResources }); i >= 0 {
 		return 0, misfits[i] // a smaller request would not help
 	}
-	count, short := node.capacityFor(pod)
+	count, short := node.CapacityFor(pod)
 	if count > 1 {
 		if port, holder := PortConflict(pod, []*corev1.Pod{pod}); holder != nil {
 			return 1, Misfit{Predicate: NodePorts, Port: port, Holder: pod}
@@ -167,4 +167,12 @@ func TermMatches(term *corev1.PodAffinityTerm, of, other *corev1.Pod) bool {
 		return len(term.NamespaceSelector.MatchLabels)+len(term.NamespaceSelector.MatchExpressions) == 0
 	}
 	return len(term.Namespaces) == 0 && other.Namespace == of.Namespace
+}
+
+// NearerThan prefers a node that a smaller request would fit, and among those the one with most free.
+func (m Misfit) NearerThan(other Misfit) bool {
+	if m.Predicate != other.Predicate {
+		return m.Predicate == NodeResources
+	}
+	return m.Resource == other.Resource && m.Free() > other.Free()
 }

@@ -94,8 +94,8 @@ func (f Fit) Insufficient(pod *corev1.Pod) []Insufficient {
 	return slices.DeleteFunc(f.demands(pod), func(d Insufficient) bool { return d.Requested <= d.Allocatable-d.Used })
 }
 
-// capacityFor is how many such pods the free resources hold, and the resource that decides.
-func (f Fit) capacityFor(pod *corev1.Pod) (int64, Insufficient) {
+// CapacityFor is how many such pods the free resources hold, and the resource that decides.
+func (f Fit) CapacityFor(pod *corev1.Pod) (int64, Insufficient) {
 	least, by := int64(math.MaxInt32), Insufficient{}
 	for _, d := range f.demands(pod) {
 		if n := d.Free() / d.Requested; n < least {

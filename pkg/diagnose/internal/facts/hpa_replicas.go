@@ -13,8 +13,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// hpaResource is the name of the list in a snapshot.
-const hpaResource = "horizontalpodautoscalers"
+// HPAResource is the name of the list in a snapshot.
+const HPAResource = "horizontalpodautoscalers"
 
 // HPA forecasts what a HorizontalPodAutoscaler does when requests change.
 type HPA struct {
@@ -31,7 +31,7 @@ func ReadHPAs(s *snapshot.Snapshot) (HPAs, error) {
 	for i := range all {
 		out.Put(&all[i])
 	}
-	return out, cmp.Or(err, s.Partial("cluster/"+hpaResource+".json"))
+	return out, cmp.Or(err, s.Partial("cluster/"+HPAResource+".json"))
 }
 
 // Put replaces the HPA of a workload.
@@ -57,9 +57,9 @@ func (h *HPA) Target(container string, r corev1.ResourceName) (share float64, wa
 	if least, most, known := h.Bounds(); known && least == most {
 		return share, false
 	}
-	for _, t := range utilizationTargets(h.HorizontalPodAutoscaler) {
-		if t.resource == r && t.percent > 0 && (t.container == "" || t.container == container) {
-			share, watched = min(share, float64(t.percent)/100), true
+	for _, t := range UtilizationTargets(h.HorizontalPodAutoscaler) {
+		if t.Resource == r && t.Percent > 0 && (t.container == "" || t.container == container) {
+			share, watched = min(share, float64(t.Percent)/100), true
 		}
 	}
 	return share, watched
@@ -67,10 +67,10 @@ func (h *HPA) Target(container string, r corev1.ResourceName) (share float64, wa
 
 // ScalingPoints name the usage at which the HPA adds replicas, for each target that differs between two pods.
 func (h *HPA) ScalingPoints(was, now *corev1.Pod) (out []string) {
-	for _, t := range utilizationTargets(h.HorizontalPodAutoscaler) {
-		if before, after := t.scalingPoint(was), t.scalingPoint(now); before != after && before > 0 && after > 0 {
-			from, to := quantity(t.resource, before), quantity(t.resource, after)
-			out = append(out, fmt.Sprintf("%s of %s per pod instead of %s", &to, t.resource, &from))
+	for _, t := range UtilizationTargets(h.HorizontalPodAutoscaler) {
+		if before, after := t.ScalingPoint(was), t.ScalingPoint(now); before != after && before > 0 && after > 0 {
+			from, to := Quantity(t.Resource, before), Quantity(t.Resource, after)
+			out = append(out, fmt.Sprintf("%s of %s per pod instead of %s", &to, t.Resource, &from))
 		}
 	}
 	return out
@@ -127,36 +127,36 @@ func (h *HPA) Settle(pod *corev1.Pod, from int, load Load) Forecast {
 
 // round is one decision of the controller, before the bounds.
 func (h *HPA) round(pod *corev1.Pod, replicas int, load Load) (out Forecast) {
-	targets, floor := utilizationTargets(h.HorizontalPodAutoscaler), 0
+	targets, floor := UtilizationTargets(h.HorizontalPodAutoscaler), 0
 	if len(targets) < len(h.Spec.Metrics) {
 		floor = load.Replicas
 	}
 	for _, t := range targets {
 		request := float64(t.request(pod))
-		if request <= 0 || t.percent <= 0 {
-			out.NoRequest, floor = t.resource, max(floor, replicas) // a metric that fails prevents scaling down
+		if request <= 0 || t.Percent <= 0 {
+			out.NoRequest, floor = t.Resource, max(floor, replicas) // a metric that fails prevents scaling down
 			continue
 		}
-		used, measured := load.PerPod(t.container, t.resource)
+		used, measured := load.PerPod(t.container, t.Resource)
 		if !measured {
 			return Forecast{Unknown: true}
 		}
-		if t.resource == corev1.ResourceCPU {
+		if t.Resource == corev1.ResourceCPU {
 			used *= 1000
 		}
 		now := min(100*used/request, 1e9) + 1e-9
 		then := now * float64(load.Replicas) / float64(replicas)
-		if t.resource != corev1.ResourceCPU {
+		if t.Resource != corev1.ResourceCPU {
 			then = max(then, now)
 		}
 		wanted := replicas
-		if ratio := math.Floor(then) / float64(t.percent); ratio > 1+tolerance(h.rules(true)) && t.resource != corev1.ResourceCPU {
+		if ratio := math.Floor(then) / float64(t.Percent); ratio > 1+tolerance(h.rules(true)) && t.Resource != corev1.ResourceCPU {
 			wanted = math.MaxInt32
 		} else if ratio > 1+tolerance(h.rules(true)) || ratio < 1-tolerance(h.rules(false)) {
 			wanted = int(min(math.Ceil(ratio*float64(replicas)), math.MaxInt32))
 		}
 		if wanted > out.Replicas || out.Resource == "" {
-			out.Replicas, out.Resource, out.Utilization, out.Target = wanted, t.resource, int(now), int(t.percent)
+			out.Replicas, out.Resource, out.Utilization, out.Target = wanted, t.Resource, int(now), int(t.Percent)
 		}
 	}
 	out.Replicas = max(out.Replicas, floor)

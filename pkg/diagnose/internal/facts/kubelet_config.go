@@ -10,7 +10,6 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc/kubeletconfig"
 	"github.com/noderes/kubectl-noderes/pkg/manifest"
-	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
 // configFiles are the files that kubelets are given with --config, and the folders that they add with
@@ -107,7 +106,7 @@ func (n *Node) readConfig() {
 	if err == nil {
 		n.Config, err = kubeletconfig.Decode(data)
 	}
-	n.ConfigErr, n.configFile = err, file
+	n.ConfigErr, n.ConfigFile = err, file
 	switch _, errServed := n.Files.File("configz.json"); {
 	case err != nil:
 		n.Gaps.AddError("nodes/"+n.Name+"/configz.json", err, "the kubelet's configuration: policies, reservations, CFS period", KubeletFix(err, "/configz"))
@@ -119,22 +118,8 @@ func (n *Node) readConfig() {
 
 // ConfigSource is where the kubelet's configuration was read.
 func (n *Node) ConfigSource() string {
-	if n.configFile != "" {
-		return "node:/" + n.configFile
+	if n.ConfigFile != "" {
+		return "node:/" + n.ConfigFile
 	}
 	return "kubelet:/configz"
-}
-
-// DoubtConfig takes for likely what was proven by a configuration that only a file tells.
-func (n *Node) DoubtConfig(findings []report.Finding) {
-	if n.configFile == "" {
-		return
-	}
-	for i, f := range findings {
-		for _, e := range f.Because {
-			if e.Source == n.ConfigSource() {
-				findings[i].Cap(report.Likely)
-			}
-		}
-	}
 }

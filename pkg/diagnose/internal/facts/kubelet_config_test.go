@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -51,7 +52,7 @@ func TestConfigFile(t *testing.T) {
 			}
 			findings := []report.Finding{report.NewFinding(report.PIDsLimitReached, report.Proven, n.Subject(), "", n.ConfigEvidence("podPidsLimit", "1", "")),
 				report.NewFinding(report.NodeOOM, report.Proven, n.Subject(), "")}
-			n.DoubtConfig(findings)
+			diagnosis.DoubtConfig(n, findings)
 			if likely := findings[0].Confidence == report.Likely; likely != (c.files != nil) || findings[1].Confidence != report.Proven {
 				t.Errorf("%s and %s", findings[0].Confidence, findings[1].Confidence)
 			}

@@ -25,7 +25,7 @@ type Manager struct {
 	// release is the tool's own object, such as "Helm release shop".
 	release string
 	// inValues: the object comes from a chart. operator: the tool derives it from a custom resource.
-	inValues, operator bool
+	inValues, Operator bool
 }
 
 const (
@@ -34,8 +34,8 @@ const (
 	helm   = "Helm"
 
 	configSync = "Config Sync"
-	// olm is the Operator Lifecycle Manager, which keeps the Deployments of operators as their bundles have them.
-	olm                = "OLM"
+	// OLM is the Operator Lifecycle Manager, which keeps the Deployments of operators as their bundles have them.
+	OLM                = "OLM"
 	prometheusOperator = "the Prometheus Operator"
 )
 
@@ -61,7 +61,7 @@ func ManagerOf(object *metav1.ObjectMeta, pod *corev1.Pod) Manager {
 		all = append(all, &pod.ObjectMeta)
 	}
 	m := all.manager()
-	if m.release == "" && m.Tool != olm {
+	if m.release == "" && m.Tool != OLM {
 		m.Owner = WrittenBy(object) // otherwise the tool applies that resource too
 	}
 	if m.Owner != nil {
@@ -72,7 +72,7 @@ func ManagerOf(object *metav1.ObjectMeta, pod *corev1.Pod) Manager {
 
 // Manager is what applies the pod's workload.
 func (c *Pod) Manager() Manager {
-	if o := workloadOf(c); o != nil {
+	if o := WorkloadOf(c); o != nil {
 		return ManagerOf(o.Meta, c.Object)
 	}
 	if metav1.GetControllerOfNoCopy(c.Object) == nil {
@@ -90,7 +90,7 @@ func (m Manager) Source(object string) string {
 	switch {
 	case !m.Known():
 		return ""
-	case m.Tool == olm:
+	case m.Tool == OLM:
 		return "spec.config of the operator's Subscription, because OLM would revert a change of " + object
 	case m.editable != "":
 		return m.editable + ", from which " + object + " is generated"
@@ -129,7 +129,7 @@ func (m Manager) Redirect(object string) report.Cautions {
 	switch {
 	case !m.Known():
 		return nil
-	case m.Tool == olm:
+	case m.Tool == OLM:
 		otherwise = "."
 	case m.Tool == helm:
 		otherwise = ", or the next upgrade reverts it."
@@ -146,13 +146,13 @@ func (m Manager) name() string {
 	return cmp.Or(m.release, m.Tool)
 }
 
-// source is [Manager.Source] of the pod's workload.
-func (c *Pod) source(o *Workload) string {
+// SourceOf is [Manager.Source] of the pod's workload.
+func (c *Pod) SourceOf(o *Workload) string {
 	m := ManagerOf(o.Meta, c.Object)
 	if o.Kind == "Job" { // a Job inherits the labels of a tool that never applied it
 		m.Owner = WrittenBy(o.Meta)
 	}
-	return m.Source(o.title())
+	return m.Source(o.Title())
 }
 
 // markers are the labels and annotations of an object, then of its pod.
@@ -238,7 +238,7 @@ func (all markers) manager() Manager {
 		}
 		return Manager{Tool: helm, inValues: true, release: "a Helm release"}
 	case all.has("olm.operatorNamespace", "olm.owner"):
-		return Manager{Tool: olm}
+		return Manager{Tool: OLM}
 	case all.is("addonmanager.kubernetes.io/mode", "Reconcile"):
 		return Manager{Tool: "the cluster's add-on manager"}
 	case all.has("kapp.k14s.io/app"):
@@ -246,11 +246,11 @@ func (all markers) manager() Manager {
 	case all.writtenBy("Terraform", "HashiCorp"):
 		return Manager{Tool: "Terraform"}
 	case slices.ContainsFunc(all, ofOldPrometheusOperator):
-		return Manager{Tool: prometheusOperator, operator: true}
+		return Manager{Tool: prometheusOperator, Operator: true}
 	}
 	for _, o := range operators {
 		if all.is(o.label, o.value) || o.value == "" && all.has(o.label) {
-			return Manager{Tool: o.name, operator: true}
+			return Manager{Tool: o.name, Operator: true}
 		}
 	}
 	if by := all.first(managedBy); by != "" && !strings.EqualFold(by, "kubectl") && !strings.EqualFold(by, "kustomize") {
@@ -300,8 +300,8 @@ var makers = []struct{ label, value, where string }{
 	{"spark-role", "", "the settings of the Spark application"},
 }
 
-// madeBy says where a program takes its pods from, "" where none is known.
-func madeBy(pod *corev1.Pod) string {
+// MadeBy says where a program takes its pods from, "" where none is known.
+func MadeBy(pod *corev1.Pod) string {
 	if metav1.GetControllerOfNoCopy(pod) != nil {
 		return ""
 	}

@@ -67,8 +67,8 @@ type Node struct {
 
 	Config    kubeletconfig.Config
 	ConfigErr error
-	// configFile is the node's file that the configuration was read from; "" for what the kubelet serves.
-	configFile string
+	// ConfigFile is the node's file that the configuration was read from; "" for what the kubelet serves.
+	ConfigFile string
 	// loggedDir is the root directory that the kubelet's log names, "" for none.
 	loggedDir func() string
 	// LastOfKubelet is the end of that log, the newest line first.

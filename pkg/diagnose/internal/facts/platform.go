@@ -2,62 +2,12 @@ package facts
 
 import (
 	"fmt"
-	"slices"
-	"strings"
 
-	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/internal/platform"
-	"github.com/noderes/kubectl-noderes/pkg/report"
-	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
 // Platform is what the node's platform allows.
-func (n *Node) Platform() platform.Platform { return platform.Of(n.described()) }
-
-// Shell runs commands as root on the node, in the way that its platform offers. Where there is none the step is barred.
-func (n *Node) Shell(effect change.Effect, scripts ...string) change.Steps {
-	p, script := n.Platform(), strings.Join(scripts, "; ")
-	host := strings.TrimPrefix(p.User+"@"+n.Name, "@")
-	if n.Snap != nil && n.Snap.Unnamed() {
-		return change.Run(effect, "sudo", "sh", "-c", script)
-	}
-	switch p.Login {
-	case platform.NoLogin:
-		return change.Barred(effect, p.Name+" allows no login to its nodes. If the node is at fault, replace it.")
-	case platform.TalosAPI:
-		return change.Barred(effect, "Talos has no shell: use talosctl, or change the machine config.")
-	case platform.Sheltie:
-		return change.Run(effect, "echo", script).Pipe("ssh", host, "sudo", "sheltie")
-	case platform.Container:
-		return change.Run(effect, p.Engine, "exec", n.Name, "sh", "-c", script)
-	case platform.Minikube:
-		return change.Run(effect, "minikube", "ssh", "--profile="+n.described().Labels[platform.MinikubeProfile], "--node="+n.Name, "--", "sudo "+strings.Join(scripts, "; sudo "))
-	}
-	return change.SSH(effect, host, scripts...)
-}
-
-// OnPlatform turns a remedy into advice if the platform does not let the user take one of its steps, or its names are
-// stand-ins, and says why.
-func OnPlatform(s *snapshot.Snapshot, r report.Remedy) report.Remedy {
-	why := r.Steps.Barred()
-	edits := r.Steps.Edits()
-	if i := slices.IndexFunc(edits, func(e change.Edit) bool { return e.Kind == change.KubeletKind }); i >= 0 {
-		if node, err := s.NodeNamed(edits[i].Name); err == nil && platform.Of(node).FixedKubelet {
-			why = platform.Of(node).Name + " manages the kubelet's configuration, so this needs another kind of node."
-		}
-	}
-	if len(r.Steps) > 0 && s.Unnamed() {
-		if r.Steps.Runs("sudo") && !r.Steps.Runs("kubectl") {
-			r.Warn(report.CautionPrecondition, "Run this on the node.")
-			return r
-		}
-		why = "The input lacks the names that a command needs."
-	}
-	if why == "" {
-		return r
-	}
-	return report.Remedy{Summary: r.Summary, Short: r.Short, Effect: r.Effect, Cautions: report.Warn(report.CautionPrecondition, why)}
-}
+func (n *Node) Platform() platform.Platform { return platform.Of(n.Described()) }
 
 // UnknownVersion says that the kubelet's version has no rules of its own here. It is "" if it has, or if the version was not read.
 func (n *Node) UnknownVersion() string {

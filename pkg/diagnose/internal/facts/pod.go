@@ -131,8 +131,8 @@ func (o LimitOwner) String() string {
 // OfContainer reports whether the limit is a container's, not the pod's.
 func OfContainer(whose LimitOwner) bool { return whose != PodLimit }
 
-// defaultLimit says whether the API server took the limit from a LimitRange.
-func (c *Pod) defaultLimit(container string, resource corev1.ResourceName) bool {
+// DefaultLimit says whether the API server took the limit from a LimitRange.
+func (c *Pod) DefaultLimit(container string, resource corev1.ResourceName) bool {
 	return c.byLimitRange(container, resource, "limit")
 }
 
@@ -160,7 +160,7 @@ func (c *Pod) byLimitRange(container string, resource corev1.ResourceName, kind 
 // container's cgroup as well (kubelet 1.34 and later, getCPULimit and getMemoryLimit).
 func (c *Pod) LimitField(name string, resource corev1.ResourceName) (field string, whose LimitOwner) {
 	field = fmt.Sprintf("limits.%s of container %s", resource, name)
-	if c.defaultLimit(name, resource) {
+	if c.DefaultLimit(name, resource) {
 		return field, DefaultLimit
 	}
 	names := func(limits corev1.ResourceList) bool { q := limits[resource]; return !q.IsZero() }

@@ -3,7 +3,6 @@ package facts
 import (
 	"cmp"
 	"encoding/json"
-	"fmt"
 	"slices"
 	"strconv"
 
@@ -14,9 +13,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 
-	"github.com/noderes/kubectl-noderes/pkg/change"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
-	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -56,7 +52,7 @@ func RevisionOfPod(kind workload.Kind, pod *corev1.Pod) string {
 func RolloutOfPod(pod *corev1.Pod) Rollout {
 	by := metav1.GetControllerOfNoCopy(pod)
 	r := Rollout{Revision: onlyRevision, Wanted: 1, Updated: 1, Batch: by != nil && by.Kind == workload.Job.Kind, Complete: pod.Status.Phase == corev1.PodSucceeded}
-	if podReady(pod) {
+	if PodReady(pod) {
 		r.Ready = 1
 	}
 	for _, c := range pod.Status.Conditions {
@@ -67,7 +63,7 @@ func RolloutOfPod(pod *corev1.Pod) Rollout {
 		}
 	}
 	for _, k := range ContainersOf(pod) { // the kubelet may not have seen the resize yet
-		if pod.Generation > 1 && k.Running() && k.Status.Resources != nil && !covers(k.Status.Resources.Limits, resizable(k.Resources.Limits)) {
+		if pod.Generation > 1 && k.Running() && k.Status.Resources != nil && !Covers(k.Status.Resources.Limits, resizable(k.Resources.Limits)) {
 			r.Updated = 0
 		}
 	}
@@ -98,22 +94,22 @@ func (o *Workload) Rollout(s *snapshot.Snapshot) Rollout {
 	var observed int64
 	var pods int32
 	switch {
-	case o.deployment != nil:
-		r, observed, pods = o.deploymentRollout(s), o.deployment.Status.ObservedGeneration, o.deployment.Status.Replicas
-	case o.statefulSet != nil:
-		status := o.statefulSet.Status
-		r = Rollout{Revision: status.UpdateRevision, Wanted: ptr.Deref(o.statefulSet.Spec.Replicas, 1), Updated: status.UpdatedReplicas, Ready: status.ReadyReplicas}
+	case o.Deployment != nil:
+		r, observed, pods = o.deploymentRollout(s), o.Deployment.Status.ObservedGeneration, o.Deployment.Status.Replicas
+	case o.StatefulSet != nil:
+		status := o.StatefulSet.Status
+		r = Rollout{Revision: status.UpdateRevision, Wanted: ptr.Deref(o.StatefulSet.Spec.Replicas, 1), Updated: status.UpdatedReplicas, Ready: status.ReadyReplicas}
 		observed, pods = status.ObservedGeneration, status.Replicas
-	case o.daemonSet != nil:
-		status := o.daemonSet.Status
+	case o.DaemonSet != nil:
+		status := o.DaemonSet.Status
 		r = Rollout{Revision: o.Meta.Annotations[appsv1.DeprecatedTemplateGeneration], Wanted: status.DesiredNumberScheduled, Updated: status.UpdatedNumberScheduled, Ready: status.NumberAvailable}
 		observed, pods = status.ObservedGeneration, status.CurrentNumberScheduled
-	case o.job != nil:
-		return jobRollout(o.job, onlyRevision)
+	case o.Job != nil:
+		return jobRollout(o.Job, onlyRevision)
 	case o.Kind == workload.CronJob.Kind:
 		return o.cronJobRollout(s)
 	default:
-		set := named(s.ReplicaSets, o.Namespace, o.Name)
+		set := FindNamed(s.ReplicaSets, o.Namespace, o.Name)
 		r = Rollout{Revision: onlyRevision, Wanted: ptr.Deref(set.Spec.Replicas, 1), Updated: set.Status.Replicas, Ready: set.Status.AvailableReplicas}
 		observed, pods = set.Status.ObservedGeneration, set.Status.Replicas
 	}
@@ -128,7 +124,7 @@ func (o *Workload) Rollout(s *snapshot.Snapshot) Rollout {
 const revisionAnnotation = "deployment.kubernetes.io/revision"
 
 func (o *Workload) deploymentRollout(s *snapshot.Snapshot) Rollout {
-	d := o.deployment
+	d := o.Deployment
 	r := Rollout{Wanted: ptr.Deref(d.Spec.Replicas, 1), Updated: d.Status.UpdatedReplicas, Ready: d.Status.AvailableReplicas}
 	// While it is paused or removes its old pods, a Deployment has no ReplicaSet with its template, and counts no updated pod.
 	if all := o.revisions(s); len(all) > 0 && r.Updated > 0 {
@@ -186,7 +182,7 @@ type Revision struct {
 // revisions are those that were read, the newest first.
 func (o *Workload) revisions(s *snapshot.Snapshot) []Revision {
 	var all []Revision
-	if o.deployment != nil {
+	if o.Deployment != nil {
 		sets, _ := s.ReplicaSets()
 		for i := range sets {
 			if number, err := strconv.ParseInt(sets[i].Annotations[revisionAnnotation], 10, 64); err == nil && metav1.IsControlledBy(&sets[i], o.Meta) {
@@ -225,67 +221,8 @@ func (o *Workload) Previous(s *snapshot.Snapshot) *Revision {
 
 // RequestsMoreThan reports whether the workload's pods request more of anything than those of a revision did.
 func (o *Workload) RequestsMoreThan(r *Revision) bool {
-	return grows(&corev1.Pod{Spec: *r.Spec}, &corev1.Pod{Spec: o.Template.Spec})
-}
-
-// Rollback is the fix that returns a workload to its previous revision. c is a pod of the latest one, or nil. Where there is no
-// command, the summary says why.
-func (o *Workload) Rollback(s *snapshot.Snapshot, c *Pod) report.Remedy {
-	previous := o.Previous(s)
-	if previous == nil {
-		return report.Remedy{Summary: fmt.Sprintf("No undo is known: no earlier revision of %s was found. Restore the old values from its manifest.", o.title())}
-	}
-	restored, image := differences(previous.Spec, &o.Template.Spec)
-	r := report.Remedy{Summary: fmt.Sprintf("Roll back to revision %d", previous.Number)}
-	if len(restored) > 0 {
-		r.Summary += ", which has " + check.Join(restored[:min(len(restored), 2)])
-	}
-	r.Summary += "."
-	pod := &corev1.Pod{ObjectMeta: o.Template.ObjectMeta}
-	if where := ManagerOf(o.Meta, pod).Source(o.title()); where != "" {
-		r.Summary += " Revert the change in " + where + "."
-		return r
-	}
-	if o.deployment != nil && o.deployment.Spec.Paused {
-		r.Summary += " kubectl rollout undo refuses a paused Deployment, so restore those values in its template."
-		return r
-	}
-	r.Steps = change.Rollout("undo", o.Object).Flags("--to-revision=" + strconv.FormatInt(previous.Number, 10))
-	r.Warn(report.CautionRollout, "It replaces the pods, and reverts every change of the template since that revision.")
-	if image != "" {
-		r.Warn(report.CautionOverwrite, "It also returns to image "+check.Cut(image, 120)+".")
-	}
-	if c != nil {
-		next := c.rollout(o)
-		r.Summary, r.Steps, r.Cautions = sentences(r.Summary, next.why), r.Steps.Then(next.steps), r.Cautions.And(next.cautions)
-	}
-	return r
-}
-
-// differences are the limits and requests of an old template that a new one has changed, and its first image that differs.
-func differences(old, now *corev1.PodSpec) (amounts []string, image string) {
-	for _, was := range slices.Concat(old.Containers, old.InitContainers) {
-		k := containerIn(now, was.Name)
-		if k == nil {
-			continue
-		}
-		if image == "" && k.Image != was.Image {
-			image = was.Image
-		}
-		add := func(field string, old, now corev1.ResourceList) {
-			for _, name := range []corev1.ResourceName{corev1.ResourceMemory, corev1.ResourceCPU} {
-				if q, set := old[name]; set && !q.Equal(now[name]) {
-					amounts = append(amounts, fmt.Sprintf("%s.%s: %s", field, name, &q))
-				} else if _, added := now[name]; added && !set {
-					amounts = append(amounts, fmt.Sprintf("no %s.%s", field, name))
-				}
-			}
-		}
-		add("limits", was.Resources.Limits, k.Resources.Limits)
-		add("requests", was.Resources.Requests, k.Resources.Requests)
-	}
-	return amounts, image
+	return Grows(&corev1.Pod{Spec: *r.Spec}, &corev1.Pod{Spec: o.Template.Spec})
 }
 
 // Workload is the one whose template the pod comes from, nil if its controller is of no built-in kind.
-func (c *Pod) Workload() *Workload { return workloadOf(c) }
+func (c *Pod) Workload() *Workload { return WorkloadOf(c) }

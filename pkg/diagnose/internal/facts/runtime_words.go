@@ -19,8 +19,8 @@ var (
 		`failed to set ?up network for sandbox "[^"]*": |failed to set up pod "[^"]*" network: |failed \(add\): |add cmd: |(?:MountVolume|AttachVolume|MapVolume)\.\w+ failed for volume "[^"]*" ?: `)
 )
 
-// withoutWarnings keeps the errors of a runtime's log: warnings stand before them and do not matter.
-func withoutWarnings(message string) string {
+// WithoutWarnings keeps the errors of a runtime's log: warnings stand before them and do not matter.
+func WithoutWarnings(message string) string {
 	var errors []string
 	for _, m := range logged.FindAllStringSubmatch(message, -1) {
 		if m[1] == "error" || m[1] == "fatal" {
@@ -35,7 +35,7 @@ func withoutWarnings(message string) string {
 
 // CauseIn is the cause in a message of a container runtime or a plugin, without the layers that passed it on.
 func CauseIn(message string) string {
-	message, _, _ = strings.Cut(withoutWarnings(message), ", failed to clean up sandbox")
+	message, _, _ = strings.Cut(WithoutWarnings(message), ", failed to clean up sandbox")
 	for _, at := range slices.Backward(passedOn.FindAllStringIndex(message, -1)) {
 		const empty = "\\\":.,] \n"
 		if rest := strings.TrimSpace(message[at[1]:]); strings.TrimPrefix(strings.Trim(rest, empty), "unknown") != "" {

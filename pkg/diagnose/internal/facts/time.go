@@ -1,11 +1,9 @@
 package facts
 
 import (
-	"fmt"
 	"strings"
 	"time"
 
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -22,19 +20,6 @@ func (n *Node) setClock() {
 	}
 	if n.NoClock = !recorded && n.At.Equal(now); n.NoClock && !now.IsZero() {
 		n.Gaps.Add(NoClockGap())
-	}
-}
-
-// Age says in a finding about the node how long ago it last happened, from a day on. After a week it is no trouble of today's.
-func (n *Node) Age(f *report.Finding, last time.Time) {
-	const day = 24 * time.Hour
-	age := n.At.Sub(last)
-	if last.IsZero() || age < day {
-		return
-	}
-	f.Past, f.Headline = true, check.Headline(fmt.Sprintf("%d d ago: %s", age/day, f.Headline))
-	if age > 7*day {
-		f.Severity = report.Info
 	}
 }
 

@@ -2,7 +2,6 @@ package facts
 
 import (
 	"cmp"
-	"fmt"
 	"iter"
 	"regexp"
 	"slices"
@@ -17,7 +16,6 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
-	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -29,38 +27,38 @@ type Workload struct {
 	Selector *metav1.LabelSelector
 	// Template may have only its metadata.
 	Template *corev1.PodTemplateSpec
-	// spec is that of Template, if it was collected.
-	spec *corev1.PodSpec
+	// Spec is that of Template, if it was collected.
+	Spec *corev1.PodSpec
 
-	deployment  *appsv1.Deployment
-	statefulSet *appsv1.StatefulSet
-	daemonSet   *appsv1.DaemonSet
-	job         *batchv1.Job
+	Deployment  *appsv1.Deployment
+	StatefulSet *appsv1.StatefulSet
+	DaemonSet   *appsv1.DaemonSet
+	Job         *batchv1.Job
 }
 
-func (o *Workload) title() string { return o.Kind + " " + o.Name }
+func (o *Workload) Title() string { return o.Kind + " " + o.Name }
 
 // ReplacesAllPods reports whether a change of the template reaches every pod with no further step.
 func (o *Workload) ReplacesAllPods() bool {
 	switch {
-	case o.deployment != nil:
-		return !o.deployment.Spec.Paused
-	case o.statefulSet != nil:
-		strategy := o.statefulSet.Spec.UpdateStrategy
+	case o.Deployment != nil:
+		return !o.Deployment.Spec.Paused
+	case o.StatefulSet != nil:
+		strategy := o.StatefulSet.Spec.UpdateStrategy
 		partitioned := strategy.RollingUpdate != nil && ptr.Deref(strategy.RollingUpdate.Partition, 0) > 0
 		return strategy.Type != appsv1.OnDeleteStatefulSetStrategyType && !partitioned
-	case o.daemonSet != nil:
-		return o.daemonSet.Spec.UpdateStrategy.Type != appsv1.OnDeleteDaemonSetStrategyType
+	case o.DaemonSet != nil:
+		return o.DaemonSet.Spec.UpdateStrategy.Type != appsv1.OnDeleteDaemonSetStrategyType
 	}
 	return false
 }
 
 // RolloutCausesDowntime reports whether no pod is available for a part of a rollout.
 func (o *Workload) RolloutCausesDowntime() bool {
-	if o.statefulSet != nil {
-		return ptr.Deref(o.statefulSet.Spec.Replicas, 1) < 2
+	if o.StatefulSet != nil {
+		return ptr.Deref(o.StatefulSet.Spec.Replicas, 1) < 2
 	}
-	return o.deployment != nil && o.deployment.Spec.Strategy.Type == appsv1.RecreateDeploymentStrategyType
+	return o.Deployment != nil && o.Deployment.Spec.Strategy.Type == appsv1.RecreateDeploymentStrategyType
 }
 
 // Workloads are those that a snapshot has.
@@ -70,7 +68,7 @@ type Workloads map[change.Object]*Workload
 func ReadWorkloads(s *snapshot.Snapshot) Workloads {
 	out := Workloads{}
 	for _, kind := range append(workload.Kinds(), workload.CronJob) {
-		for w := range workloadsOfKind(s, kind) {
+		for w := range WorkloadsOfKind(s, kind) {
 			out[w.Object] = &w
 		}
 	}
@@ -82,13 +80,13 @@ func (all Workloads) Of(pod *corev1.Pod) *Workload {
 	return resolveWorkload(pod, func(ref workload.Ref) *Workload { return all[ObjectOf(ref)] })
 }
 
-// workloadOf is [Workloads.Of] without the index. It is also nil for a pod of an Argo Rollout, which holds the template.
-var workloadOf = OfPod(func(c *Pod) *Workload {
-	if rolloutOf(&c.Object.ObjectMeta) != "" {
+// WorkloadOf is [Workloads.Of] without the index. It is also nil for a pod of an Argo Rollout, which holds the template.
+var WorkloadOf = OfPod(func(c *Pod) *Workload {
+	if ArgoRolloutOf(&c.Object.ObjectMeta) != "" {
 		return nil
 	}
 	return resolveWorkload(c.Object, func(ref workload.Ref) *Workload {
-		for w := range workloadsOfKind(c.Snap, ref.Kind) {
+		for w := range WorkloadsOfKind(c.Snap, ref.Kind) {
 			if w.Name == ref.Name && w.Namespace == ref.Namespace {
 				return new(w)
 			}
@@ -132,22 +130,22 @@ func ObjectOf(ref workload.Ref) change.Object {
 	return change.Object{APIVersion: ref.Kind.APIVersion(), Kind: ref.Kind.Kind, Namespace: ref.Namespace, Name: ref.Name}
 }
 
-func workloadsOfKind(s *snapshot.Snapshot, kind workload.Kind) iter.Seq[Workload] {
+func WorkloadsOfKind(s *snapshot.Snapshot, kind workload.Kind) iter.Seq[Workload] {
 	if s == nil {
 		return slices.Values([]Workload(nil))
 	}
 	switch kind.Kind {
 	case workload.Deployment.Kind:
 		return workloadsIn(kind, s.Deployments, func(w *appsv1.Deployment) Workload {
-			return Workload{Meta: &w.ObjectMeta, Selector: w.Spec.Selector, Template: &w.Spec.Template, deployment: w}
+			return Workload{Meta: &w.ObjectMeta, Selector: w.Spec.Selector, Template: &w.Spec.Template, Deployment: w}
 		})
 	case workload.StatefulSet.Kind:
 		return workloadsIn(kind, s.StatefulSets, func(w *appsv1.StatefulSet) Workload {
-			return Workload{Meta: &w.ObjectMeta, Selector: w.Spec.Selector, Template: &w.Spec.Template, statefulSet: w}
+			return Workload{Meta: &w.ObjectMeta, Selector: w.Spec.Selector, Template: &w.Spec.Template, StatefulSet: w}
 		})
 	case workload.DaemonSet.Kind:
 		return workloadsIn(kind, s.DaemonSets, func(w *appsv1.DaemonSet) Workload {
-			return Workload{Meta: &w.ObjectMeta, Selector: w.Spec.Selector, Template: &w.Spec.Template, daemonSet: w}
+			return Workload{Meta: &w.ObjectMeta, Selector: w.Spec.Selector, Template: &w.Spec.Template, DaemonSet: w}
 		})
 	case workload.ReplicaSet.Kind:
 		return workloadsIn(kind, s.ReplicaSets, func(w *appsv1.ReplicaSet) Workload {
@@ -155,7 +153,7 @@ func workloadsOfKind(s *snapshot.Snapshot, kind workload.Kind) iter.Seq[Workload
 		})
 	case workload.Job.Kind:
 		return workloadsIn(kind, s.Jobs, func(w *batchv1.Job) Workload {
-			return Workload{Meta: &w.ObjectMeta, Selector: w.Spec.Selector, Template: &w.Spec.Template, job: w}
+			return Workload{Meta: &w.ObjectMeta, Selector: w.Spec.Selector, Template: &w.Spec.Template, Job: w}
 		})
 	}
 	return workloadsIn(kind, s.CronJobs, func(w *batchv1.CronJob) Workload {
@@ -171,7 +169,7 @@ func workloadsIn[T any](kind workload.Kind, list func() ([]T, error), convert fu
 			w := convert(&items[i])
 			w.Object = change.Object{APIVersion: apiVersion, Kind: kind.Kind, Namespace: w.Meta.Namespace, Name: w.Meta.Name}
 			if len(w.Template.Spec.Containers) > 0 {
-				w.spec = &w.Template.Spec
+				w.Spec = &w.Template.Spec
 			}
 			if !yield(w) {
 				return
@@ -180,8 +178,8 @@ func workloadsIn[T any](kind workload.Kind, list func() ([]T, error), convert fu
 	}
 }
 
-// named finds an object in a list of the snapshot, nil if it is not there.
-func named[T any, P interface {
+// FindNamed finds an object in a list of the snapshot, nil if it is not there.
+func FindNamed[T any, P interface {
 	*T
 	metav1.Object
 }](list func() ([]T, error), namespace, name string) *T {
@@ -222,8 +220,8 @@ func cronJobOf(pod *corev1.Pod, job *Workload) string {
 	return m[1]
 }
 
-// rolloutOf names the Argo Rollout that a pod's ReplicaSet belongs to.
-func rolloutOf(pod *metav1.ObjectMeta) string {
+// ArgoRolloutOf names the Argo Rollout that a pod's ReplicaSet belongs to.
+func ArgoRolloutOf(pod *metav1.ObjectMeta) string {
 	if o := metav1.GetControllerOfNoCopy(pod); o != nil && o.Kind == "ReplicaSet" {
 		if name, ok := strings.CutSuffix(o.Name, "-"+pod.Labels["rollouts-pod-template-hash"]); ok {
 			return name
@@ -232,34 +230,8 @@ func rolloutOf(pod *metav1.ObjectMeta) string {
 	return ""
 }
 
-// runsOnce are kinds of one run each: builds, tasks and jobs of CI.
-var runsOnce = map[string]bool{"Build": true, "TaskRun": true, "PipelineRun": true, "Workflow": true, "EphemeralRunner": true}
-
-// foreignOwner says where a controller that is no built-in workload takes the pod's spec from.
-func (c *Pod) foreignOwner(o *metav1.OwnerReference) string {
-	meta := &c.Object.ObjectMeta
-	config := cmp.Or(meta.Annotations["openshift.io/deployment-config.name"], meta.Labels["deploymentconfig"])
-	switch m := c.Manager(); {
-	case rolloutOf(meta) != "":
-		return "Rollout " + rolloutOf(meta) + ", or the Deployment that it refers to"
-	case config != "" && o.Kind == "ReplicationController":
-		return "DeploymentConfig " + config
-	case runsOnce[o.Kind]:
-		return fmt.Sprintf("the definition of %s %s: a run that has started keeps its resources", o.Kind, o.Name)
-	case m.Tool != "" && m.Tool != olm && (!m.operator || strings.HasSuffix(o.Kind, "Set")):
-		return fmt.Sprintf("the source from which %s applies %s %s", m.Tool, o.Kind, o.Name)
-	case meta.Labels["spark-role"] == "executor":
-		return "the Spark application's settings: its memory is spark.executor.memory plus spark.executor.memoryOverhead"
-	}
-	return fmt.Sprintf("%s %s, which creates the pod", o.Kind, o.Name)
-}
-
-func unknownOwner(o *metav1.OwnerReference) *report.Check {
-	return notChecked(UnknownOwner, "How the controller of %s %s creates its pods is not known.", o.Kind, o.Name)
-}
-
-// replicas are the pods of the same workload that the snapshot has and that have not ended, this one included.
-var replicas = OfPod(func(c *Pod) []*corev1.Pod {
+// ReplicasOf are the pods of the same workload that the snapshot has and that have not ended, this one included.
+var ReplicasOf = OfPod(func(c *Pod) []*corev1.Pod {
 	var out []*corev1.Pod
 	if Active(c.Object) {
 		out = append(out, c.Object)
@@ -282,20 +254,20 @@ func (c *Pod) Replaced() bool {
 	if o == nil || o.Kind != workload.ReplicaSet.Kind || c.Snap == nil {
 		return o != nil
 	}
-	set := named(c.Snap.ReplicaSets, c.Object.Namespace, o.Name)
+	set := FindNamed(c.Snap.ReplicaSets, c.Object.Namespace, o.Name)
 	return set == nil || set.Spec.Replicas == nil || *set.Spec.Replicas != 0
 }
 
 // NamedNode is the node that the pod's workload names for its pods, "" where it names none or is not known.
 func (c *Pod) NamedNode() string {
-	if o := workloadOf(c); o != nil && o.spec != nil {
-		return o.spec.NodeName
+	if o := WorkloadOf(c); o != nil && o.Spec != nil {
+		return o.Spec.NodeName
 	}
 	return ""
 }
 
-// podReady goes by the containers if the input lacks the pod's Ready condition.
-func podReady(pod *corev1.Pod) bool {
+// PodReady goes by the containers if the input lacks the pod's Ready condition.
+func PodReady(pod *corev1.Pod) bool {
 	if i := slices.IndexFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool { return c.Type == corev1.PodReady }); i >= 0 {
 		return pod.Status.Conditions[i].Status == corev1.ConditionTrue
 	}
@@ -305,12 +277,20 @@ func podReady(pod *corev1.Pod) bool {
 
 // Replicas is the desired number of pods of the pod's Deployment or StatefulSet. ok is false if that was not read.
 func (c *Pod) Replicas() (n int, ok bool) {
-	switch o := workloadOf(c); {
+	switch o := WorkloadOf(c); {
 	case o == nil:
-	case o.deployment != nil:
-		return int(ptr.Deref(o.deployment.Spec.Replicas, 1)), true
-	case o.statefulSet != nil:
-		return int(ptr.Deref(o.statefulSet.Spec.Replicas, 1)), true
+	case o.Deployment != nil:
+		return int(ptr.Deref(o.Deployment.Spec.Replicas, 1)), true
+	case o.StatefulSet != nil:
+		return int(ptr.Deref(o.StatefulSet.Spec.Replicas, 1)), true
 	}
 	return 0, false
+}
+
+// WorkloadCreated is when the pod's workload was created, zero if it was not read.
+func (c *Pod) WorkloadCreated() time.Time {
+	if o := WorkloadOf(c); o != nil && o.Meta != nil {
+		return o.Meta.CreationTimestamp.Time
+	}
+	return time.Time{}
 }

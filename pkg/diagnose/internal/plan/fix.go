@@ -16,8 +16,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// fix is one change that a plan may make.
-type fix struct {
+// proposal is one change that a plan may make.
+type proposal struct {
 	// target names the object, and action says what is done to it.
 	target, action string
 	// advice is the sentence of explain, if it has one.
@@ -30,23 +30,23 @@ type fix struct {
 	// setting is the effect of an edit of the autoscaler's own Deployment.
 	setting func(*placement.Known)
 	// fallback is the next fix for the same blocker, which may save something where this one does not.
-	fallback *fix
+	fallback *proposal
 }
 
-func (f *fix) summary() string { return f.target + ": " + f.action }
+func (f *proposal) summary() string { return f.target + ": " + f.action }
 
 // fixer finds the fixes for the nodes of one world, each once.
 type fixer struct {
 	*search
 	world *world
-	found map[fixKey]*fix // nil where there is none that a plan may make
+	found map[fixKey]*proposal // nil where there is none that a plan may make
 	// sizes are the nodes of each NodePool that are left, which percentages are of.
 	sizes map[string]int
 }
 
 type fixKey struct{ kind, name string }
 
-func (x *fixer) once(kind, name string, find func() *fix) *fix {
+func (x *fixer) once(kind, name string, find func() *proposal) *proposal {
 	f, known := x.found[fixKey{kind, name}]
 	if !known {
 		f = find()
@@ -56,11 +56,11 @@ func (x *fixer) once(kind, name string, find func() *fix) *fix {
 }
 
 // from takes the planned fixes from the list that explain shows for the same blocker. It is nil without one.
-func (x *fixer) from(kind, name string, list func() []scaledown.FixOption) *fix {
-	return x.once(kind, name, func() (first *fix) {
+func (x *fixer) from(kind, name string, list func() []scaledown.FixOption) *proposal {
+	return x.once(kind, name, func() (first *proposal) {
 		for _, listed := range slices.Backward(list()) {
 			if r := scaledown.ToWriter(x.facts, listed.Remedy); listed.Planned {
-				first = &fix{target: listed.Target, action: listed.Action, advice: r.Summary, risk: r.Risk, cautions: r.Cautions, steps: func(*world) change.Steps { return r.Steps }, fallback: first}
+				first = &proposal{target: listed.Target, action: listed.Action, advice: r.Summary, risk: r.Risk, cautions: r.Cautions, steps: func(*world) change.Steps { return r.Steps }, fallback: first}
 			}
 		}
 		return first
@@ -68,13 +68,13 @@ func (x *fixer) from(kind, name string, list func() []scaledown.FixOption) *fix 
 }
 
 // only is from for a blocker with a single fix.
-func (x *fixer) only(listed scaledown.FixOption) *fix {
+func (x *fixer) only(listed scaledown.FixOption) *proposal {
 	return x.from(listed.Action, listed.Target, func() []scaledown.FixOption { return []scaledown.FixOption{listed} })
 }
 
 // fallbacks are the fixes with each replaced by its fallback; nil if none has one.
-func fallbacks(fixes []*fix) (out []*fix) {
-	if !slices.ContainsFunc(fixes, func(f *fix) bool { return f.fallback != nil }) {
+func fallbacks(fixes []*proposal) (out []*proposal) {
+	if !slices.ContainsFunc(fixes, func(f *proposal) bool { return f.fallback != nil }) {
 		return nil
 	}
 	for _, f := range fixes {
@@ -92,7 +92,7 @@ func (x *fixer) replicas(pod *corev1.Pod) []*corev1.Pod {
 }
 
 // liftPDBs is for the PodDisruptionBudgets that block a pod.
-func (x *fixer) liftPDBs(names ...types.NamespacedName) *fix {
+func (x *fixer) liftPDBs(names ...types.NamespacedName) *proposal {
 	return x.from("pdb", fmt.Sprint(names), func() []scaledown.FixOption {
 		var all []*policyv1.PodDisruptionBudget
 		for _, name := range names {
@@ -108,7 +108,7 @@ func (x *fixer) liftPDBs(names ...types.NamespacedName) *fix {
 	})
 }
 
-func appendNew(fixes []*fix, f *fix) []*fix {
+func appendNew(fixes []*proposal, f *proposal) []*proposal {
 	for _, have := range fixes {
 		if have.target == f.target && have.action == f.action {
 			return fixes

@@ -18,9 +18,9 @@ import (
 )
 
 // liftingInGroup is lifting for a node of Cluster Autoscaler's. Its utilization needs no fix: lower requests may bring it down.
-func (x *fixer) liftingInGroup(v *placement.GroupVerdict) (fixes []*fix, ok bool) {
+func (x *fixer) liftingInGroup(v *placement.GroupVerdict) (fixes []*proposal, ok bool) {
 	ok = true
-	add := func(f *fix) {
+	add := func(f *proposal) {
 		if ok = ok && f != nil; f != nil {
 			fixes = appendNew(fixes, f)
 		}
@@ -38,16 +38,16 @@ func (x *fixer) liftingInGroup(v *placement.GroupVerdict) (fixes []*fix, ok bool
 	return fixes, ok
 }
 
-func (x *fixer) helpingInGroup(v *placement.GroupVerdict) []*fix {
+func (x *fixer) helpingInGroup(v *placement.GroupVerdict) []*proposal {
 	u := v.Utilization
 	if u.ThresholdFlag != autoscaler.FlagUtilization || !v.Barred(placement.NotUnderutilized) || u.Ratio >= raisedThreshold {
 		return nil
 	}
-	return slices.DeleteFunc([]*fix{x.raiseThreshold()}, func(f *fix) bool { return f == nil })
+	return slices.DeleteFunc([]*proposal{x.raiseThreshold()}, func(f *proposal) bool { return f == nil })
 }
 
 // release is nil where a plan may not lift the rule.
-func (x *fixer) release(v *placement.GroupVerdict, h placement.Hold) *fix {
+func (x *fixer) release(v *placement.GroupVerdict, h placement.Hold) *proposal {
 	switch h.Reason {
 	case autoscaler.NotEnoughPDB, placement.EvictionRejected:
 		return x.liftPDBs(types.NamespacedName{Namespace: h.PDB.Namespace, Name: h.PDB.Name})
@@ -78,8 +78,8 @@ const raisedThreshold = 0.7
 
 // raiseThreshold appends the flag, since the last one counts and a bundle does not have every argument to find an index by. It is nil
 // where the autoscaler's Deployment was not read or has no flags of its own.
-func (x *fixer) raiseThreshold() *fix {
-	return x.once("setting", "threshold", func() *fix {
+func (x *fixer) raiseThreshold() *proposal {
+	return x.once("setting", "threshold", func() *proposal {
 		for _, name := range slices.Sorted(maps.Keys(x.workloads)) {
 			of := x.workloads[name]
 			i, is := autoscaler.IsController(of.Template.Labels, of.Template.Spec.Containers)
@@ -96,7 +96,7 @@ func (x *fixer) raiseThreshold() *fix {
 			steps := change.JSONPatch(of.Object, change.Op{Op: "add", Path: fmt.Sprintf("/spec/template/spec/containers/%d/%s/-", i, field),
 				Value: fmt.Sprintf("--%s=%v", autoscaler.FlagUtilization, raisedThreshold)})
 			r := scaledown.ToWriter(x.facts, report.Remedy{Steps: steps})
-			return &fix{target: "Cluster Autoscaler", action: fmt.Sprint("utilization threshold ", raisedThreshold), risk: report.ClusterSetting,
+			return &proposal{target: "Cluster Autoscaler", action: fmt.Sprint("utilization threshold ", raisedThreshold), risk: report.ClusterSetting,
 				cautions: r.Cautions.Warn(report.CautionPrecondition, "A threshold that a node group has at the cloud provider overrides the flag."),
 				steps:    func(*world) change.Steps { return r.Steps },
 				setting: func(k *placement.Known) {

@@ -13,9 +13,9 @@ import (
 )
 
 // lifting are the fixes for all that blocks a node. ok is false if a blocker has none, or passes by itself.
-func (x *fixer) lifting(v *placement.Verdict, pool *karpenter.NodePool) (fixes []*fix, ok bool) {
+func (x *fixer) lifting(v *placement.Verdict, pool *karpenter.NodePool) (fixes []*proposal, ok bool) {
 	ok = true
-	add := func(f *fix) {
+	add := func(f *proposal) {
 		if ok = ok && f != nil; f != nil {
 			fixes = appendNew(fixes, f)
 		}
@@ -48,7 +48,7 @@ func (x *fixer) lifting(v *placement.Verdict, pool *karpenter.NodePool) (fixes [
 }
 
 // helping are the fixes that may let consolidation remove a node that nothing blocks.
-func (x *fixer) helping(v *placement.Verdict, pool *karpenter.NodePool) (fixes []*fix) {
+func (x *fixer) helping(v *placement.Verdict, pool *karpenter.NodePool) (fixes []*proposal) {
 	if v.Reason == karpenter.Underutilized {
 		fixes = append(fixes, x.budgetFix("two", pool, func(w *world) (scaledown.FixOption, bool) {
 			return w.AllowTwo(w.Cluster.Pools[pool.Name], x.sizes[pool.Name], w.Known.BudgetTime(pool.Name))
@@ -66,11 +66,11 @@ func (x *fixer) helping(v *placement.Verdict, pool *karpenter.NodePool) (fixes [
 	if v.Need != nil && v.Need.Constraint.Preferred {
 		fixes = append(fixes, x.from("setting", "preferences", func() []scaledown.FixOption { return []scaledown.FixOption{x.world.IgnorePreferences()} }))
 	}
-	return slices.DeleteFunc(fixes, func(f *fix) bool { return f == nil })
+	return slices.DeleteFunc(fixes, func(f *proposal) bool { return f == nil })
 }
 
 // unprotectPods leaves an annotation alone that expires.
-func (x *fixer) unprotectPods(b disruption.Blocker) *fix {
+func (x *fixer) unprotectPods(b disruption.Blocker) *proposal {
 	pod := x.protected[b.Pod]
 	if pod == nil || !b.Until.IsZero() {
 		return nil
@@ -81,7 +81,7 @@ func (x *fixer) unprotectPods(b disruption.Blocker) *fix {
 }
 
 // raiseLimits lifts the limits that the pool already exceeds to what it has. A replacement is no larger than that.
-func (x *fixer) raiseLimits(pool *karpenter.NodePool) *fix {
+func (x *fixer) raiseLimits(pool *karpenter.NodePool) *proposal {
 	raised := corev1.ResourceList{}
 	for name, limit := range pool.Spec.Limits {
 		if used := pool.Status.Resources[name]; used.Cmp(limit) > 0 {
@@ -95,8 +95,8 @@ func (x *fixer) raiseLimits(pool *karpenter.NodePool) *fix {
 }
 
 // budgetFix builds its steps again for each world, because an earlier fix may have changed the list that they index.
-func (x *fixer) budgetFix(kind string, pool *karpenter.NodePool, build func(*world) (scaledown.FixOption, bool)) *fix {
-	return x.once(kind, pool.Name, func() *fix {
+func (x *fixer) budgetFix(kind string, pool *karpenter.NodePool, build func(*world) (scaledown.FixOption, bool)) *proposal {
+	return x.once(kind, pool.Name, func() *proposal {
 		listed, ok := build(x.world)
 		if !ok {
 			return nil

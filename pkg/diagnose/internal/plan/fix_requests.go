@@ -71,7 +71,7 @@ var stayTexts = map[report.Reason]string{
 // sizing is what a plan may do with the requests of a workload.
 type sizing struct {
 	*demand
-	fix      *fix // nil: nothing
+	fix      *proposal // nil: nothing
 	requests []report.PlanRequest
 	// peaks: every request is lowered by a day's history or more, the shortest of which is covered.
 	peaks   bool
@@ -90,7 +90,7 @@ func (s *search) findOversized() {
 	s.usage = readUsage(s.facts.Snap, s.Options)
 	s.hpas, s.hpasErr = facts.ReadHPAs(s.facts.Snap)
 	s.demands = s.usage.demands(s.searchedNodes())
-	s.oversized, s.sizings, s.sizingOf, s.oversizedOn = nil, map[change.Object]*sizing{}, map[*fix]*sizing{}, map[string][]*sizing{}
+	s.oversized, s.sizings, s.sizingOf, s.oversizedOn = nil, map[change.Object]*sizing{}, map[*proposal]*sizing{}, map[string][]*sizing{}
 	for _, d := range s.demands.all {
 		if d.idle <= 0 {
 			break
@@ -174,7 +174,7 @@ func (s *search) size(d *demand) *sizing {
 		remedy.Warn(report.CautionAvailability, name+" is down while it restarts.")
 	}
 	remedy = scaledown.ToWriter(s.facts, remedy)
-	z.fix = &fix{target: name, action: "lower requests", risk: risk, cautions: remedy.Cautions, steps: func(*world) change.Steps { return remedy.Steps }}
+	z.fix = &proposal{target: name, action: "lower requests", risk: risk, cautions: remedy.Cautions, steps: func(*world) change.Steps { return remedy.Steps }}
 	return z
 }
 

@@ -13,7 +13,7 @@ import (
 
 // move is a candidate for a step.
 type move struct {
-	fixes []*fix
+	fixes []*proposal
 	risk  report.Risk
 	key   string
 	// nodes are those that it is meant for, and worth is what they cost: about the most that it can save.
@@ -38,18 +38,18 @@ type mover struct {
 	moves []*move
 	// protections are the fixes that lift one. postponed are those of a node that a window or a timer holds too: they may save
 	// something later.
-	protections []*fix
-	postponed   map[*fix]bool
+	protections []*proposal
+	postponed   map[*proposal]bool
 }
 
 // moves are the fixes for each node that is left, together where it takes several, the least risk first. protections are the fixes
 // that lift one which holds a node now.
-func (s *search) moves(from *outcome) (moves []*move, protections []*fix) {
-	x := &fixer{search: s, world: &from.world, found: map[fixKey]*fix{}, sizes: map[string]int{}}
+func (s *search) moves(from *outcome) (moves []*move, protections []*proposal) {
+	x := &fixer{search: s, world: &from.world, found: map[fixKey]*proposal{}, sizes: map[string]int{}}
 	for _, pool := range from.Pools {
 		x.sizes[pool.Name] = pool.Settled.Nodes
 	}
-	m := &mover{fixer: x, byKey: map[string]*move{}, postponed: map[*fix]bool{}}
+	m := &mover{fixer: x, byKey: map[string]*move{}, postponed: map[*proposal]bool{}}
 	for _, v := range from.Verdicts() {
 		name, _ := v.Node.NodePool()
 		if pool := from.world.Cluster.Pools[name]; pool != nil && s.searches(name) {
@@ -72,7 +72,7 @@ func (s *search) moves(from *outcome) (moves []*move, protections []*fix) {
 	slices.SortFunc(m.moves, func(a, b *move) int {
 		return cmp.Or(a.risk.Rank()-b.risk.Rank(), cmp.Compare(b.worth/b.changes(), a.worth/a.changes()), cmp.Compare(a.key, b.key))
 	})
-	return m.moves, slices.DeleteFunc(m.protections, func(f *fix) bool { return m.postponed[f] })
+	return m.moves, slices.DeleteFunc(m.protections, func(f *proposal) bool { return m.postponed[f] })
 }
 
 // searches is false for a pool with high turnover, because every step adds evictions.
@@ -80,7 +80,7 @@ func (s *search) searches(pool string) bool {
 	return (len(s.NodePools) == 0 || slices.Contains(s.NodePools, pool)) && !scaledown.Churns(s.facts, pool)
 }
 
-func (m *mover) note(lifting []*fix, waits bool) {
+func (m *mover) note(lifting []*proposal, waits bool) {
 	for _, f := range lifting {
 		f = cmp.Or(f.fallback, f)
 		postponed, seen := m.postponed[f]
@@ -91,16 +91,16 @@ func (m *mover) note(lifting []*fix, waits bool) {
 }
 
 // addFor adds the fixes that a node needs: alone, with each that may help, and with all of those.
-func (m *mover) addFor(n *disruption.Node, needed, helping []*fix) {
+func (m *mover) addFor(n *disruption.Node, needed, helping []*proposal) {
 	all, on := helping, m.oversizedOn[n.Name()]
 	if i := slices.IndexFunc(on, func(z *sizing) bool { return z.worth >= m.leastStep && z.left(m.world) }); i >= 0 && len(needed) > 0 {
 		helping = append(slices.Clip(helping), on[i].fix)
 	}
 	if m.large && len(needed) > 0 { // a fix of no more risk gets its turn once the node is unblocked
-		helping = slices.DeleteFunc(slices.Clone(helping), func(f *fix) bool { return f.risk.Rank() <= riskOf(needed).Rank() })
+		helping = slices.DeleteFunc(slices.Clone(helping), func(f *proposal) bool { return f.risk.Rank() <= riskOf(needed).Rank() })
 		all = nil
 	}
-	sets := [][]*fix{needed, slices.Concat(needed, all)}
+	sets := [][]*proposal{needed, slices.Concat(needed, all)}
 	for _, f := range helping {
 		sets = append(sets, append(slices.Clip(needed), f))
 	}
@@ -131,8 +131,8 @@ func (m *mover) addRequests() {
 	}
 }
 
-func (m *mover) add(fixes []*fix, n *disruption.Node) {
-	fixes = slices.SortedFunc(slices.Values(fixes), func(a, b *fix) int {
+func (m *mover) add(fixes []*proposal, n *disruption.Node) {
+	fixes = slices.SortedFunc(slices.Values(fixes), func(a, b *proposal) int {
 		return cmp.Or(a.risk.Rank()-b.risk.Rank(), cmp.Compare(a.summary(), b.summary()))
 	})
 	key := strings.Join(summaries(fixes), "\n")
@@ -153,15 +153,15 @@ func (m *mover) meantFor(one *move, nodes ...*disruption.Node) {
 	}
 }
 
-func summaries(fixes []*fix) (out []string) {
+func summaries(fixes []*proposal) (out []string) {
 	for _, f := range fixes {
 		out = append(out, f.summary())
 	}
 	return out
 }
 
-func riskOf(fixes []*fix) report.Risk {
-	return slices.MaxFunc(fixes, func(a, b *fix) int { return a.risk.Rank() - b.risk.Rank() }).risk
+func riskOf(fixes []*proposal) report.Risk {
+	return slices.MaxFunc(fixes, func(a, b *proposal) int { return a.risk.Rank() - b.risk.Rank() }).risk
 }
 
 func (s *search) worthOf(n *disruption.Node) float64 {

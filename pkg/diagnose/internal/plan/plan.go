@@ -19,6 +19,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
@@ -113,7 +114,7 @@ func (o *outcome) now() (sum placement.Size) {
 func (s *search) propose(out *report.Plan) *outcome {
 	s.findOversized()
 	steps, useless := s.run()
-	at, undoer := s.start, facts.NewUndoer(s.facts.Snap)
+	at, undoer := s.start, fix.NewUndoer(s.facts.Snap)
 	for _, st := range steps {
 		r, usage := s.describe(st.fixes)
 		out.Usage = cmp.Or(usage, out.Usage)
@@ -130,7 +131,7 @@ func (s *search) propose(out *report.Plan) *outcome {
 }
 
 // describe fills in the changes, risk, warnings and requests of a step. usage is the measurement by which it lowers requests, if it does.
-func (s *search) describe(fixes []*fix) (r report.PlanStep, usage string) {
+func (s *search) describe(fixes []*proposal) (r report.PlanStep, usage string) {
 	var lowered []*sizing
 	var cautions report.Cautions
 	for _, f := range fixes {

@@ -49,7 +49,7 @@ type search struct {
 	sizings     map[change.Object]*sizing
 	oversized   []*sizing
 	oversizedOn map[string][]*sizing
-	sizingOf    map[*fix]*sizing
+	sizingOf    map[*proposal]*sizing
 
 	// doubts are those of the moves that were tried, each kind once: one may have saved more than was simulated.
 	doubts []placement.Doubt
@@ -94,7 +94,7 @@ func settledSize(s *placement.Settlement) (sum placement.Size) {
 func (s *search) saving(from, to *outcome) float64 { return s.measure(from.size) - s.measure(to.size) }
 
 // apply makes the very edits that a step prints. ok is false where one cannot be made.
-func apply(w world, fixes []*fix) (_ world, all change.Steps, ok bool) {
+func apply(w world, fixes []*proposal) (_ world, all change.Steps, ok bool) {
 	var edits []change.Edit
 	for i, f := range fixes {
 		steps := f.steps(&w)
@@ -126,7 +126,7 @@ func apply(w world, fixes []*fix) (_ world, all change.Steps, ok bool) {
 }
 
 // try is nil where the fixes cannot be applied.
-func (s *search) try(from *outcome, fixes []*fix) (o *outcome) {
+func (s *search) try(from *outcome, fixes []*proposal) (o *outcome) {
 	w, steps, ok := apply(from.world, fixes)
 	switch {
 	case !ok:
@@ -206,13 +206,13 @@ func (o *outcome) removesAny(nodes map[string]bool) bool {
 
 // step is fixes and where they lead, after the steps before.
 type step struct {
-	fixes []*fix
+	fixes []*proposal
 	*outcome
 }
 
 // run returns the steps, and the protections whose removal would save nothing more. It goes through the risks in turn until none has a
 // step. In a small cluster it returns to the least risk after each step.
-func (s *search) run() (steps []step, useless []*fix) {
+func (s *search) run() (steps []step, useless []*proposal) {
 	risks := report.Protection.Rank() + 1
 	at := s.start
 	moves, useless := s.moves(at)
@@ -247,7 +247,7 @@ func (s *search) run() (steps []step, useless []*fix) {
 // their own outcomes.
 func (s *search) tidy(steps []step) (out []step) {
 	needed := s.needed(steps)
-	lists, first := make([][]*fix, len(steps)), -1
+	lists, first := make([][]*proposal, len(steps)), -1
 	for i, st := range steps {
 		for _, f := range st.fixes {
 			switch {
@@ -262,7 +262,7 @@ func (s *search) tidy(steps []step) (out []step) {
 			}
 		}
 	}
-	var fixes []*fix // those of a step that no longer saves anything alone join the next
+	var fixes []*proposal // those of a step that no longer saves anything alone join the next
 	at, same := s.start, true
 	for i, list := range lists {
 		o := steps[i].outcome
@@ -281,8 +281,8 @@ func (s *search) tidy(steps []step) (out []step) {
 }
 
 // needed leaves out each fix without which the plan saves as much, the last first. In a large cluster that would take too long.
-func (s *search) needed(steps []step) map[*fix]bool {
-	var kept []*fix
+func (s *search) needed(steps []step) map[*proposal]bool {
+	var kept []*proposal
 	for _, st := range steps {
 		kept = append(kept, st.fixes...)
 	}
@@ -296,7 +296,7 @@ func (s *search) needed(steps []step) map[*fix]bool {
 			kept = without
 		}
 	}
-	out := map[*fix]bool{}
+	out := map[*proposal]bool{}
 	for _, f := range kept {
 		out[f] = true
 	}

@@ -4,7 +4,7 @@ import "slices"
 
 // together tries all moves of one risk at once, which takes a few simulations however many they are. It is nil if they save nothing.
 func (s *search) together(from *outcome, moves []*move) (*move, *outcome) {
-	all, seen := &move{risk: moves[0].risk, nodes: map[string]bool{}, divisible: true}, map[*fix]bool{}
+	all, seen := &move{risk: moves[0].risk, nodes: map[string]bool{}, divisible: true}, map[*proposal]bool{}
 	for _, m := range moves {
 		for _, f := range m.fixes {
 			if !seen[f] {
@@ -15,13 +15,13 @@ func (s *search) together(from *outcome, moves []*move) (*move, *outcome) {
 			all.nodes[name] = true
 		}
 	}
-	all.fixes = slices.DeleteFunc(all.fixes, func(f *fix) bool { return seen[f.fallback] })
+	all.fixes = slices.DeleteFunc(all.fixes, func(f *proposal) bool { return seen[f.fallback] })
 	m, after := s.tryMove(from, all)
 	if m == nil {
 		return nil, nil
 	}
 	// A fix that is meant only for nodes that stay has done nothing.
-	removed, used := after.removed(), map[*fix]bool{}
+	removed, used := after.removed(), map[*proposal]bool{}
 	for _, one := range moves {
 		for name := range one.nodes {
 			if removed[name] != nil {
@@ -32,7 +32,7 @@ func (s *search) together(from *outcome, moves []*move) (*move, *outcome) {
 			}
 		}
 	}
-	fewer := slices.DeleteFunc(slices.Clone(m.fixes), func(f *fix) bool { return !used[f] && s.sizingOf[f] == nil })
+	fewer := slices.DeleteFunc(slices.Clone(m.fixes), func(f *proposal) bool { return !used[f] && s.sizingOf[f] == nil })
 	if len(fewer) > 0 && len(fewer) < len(m.fixes) {
 		if o := s.try(from, fewer); s.asGood(from, o, after) {
 			m.fixes, after = fewer, o
@@ -45,7 +45,7 @@ func (s *search) together(from *outcome, moves []*move) (*move, *outcome) {
 const halvings = 4
 
 // fewest is about the shortest start of the fixes that saves as much as all of them.
-func (s *search) fewest(from *outcome, fixes []*fix, all *outcome) ([]*fix, *outcome) {
+func (s *search) fewest(from *outcome, fixes []*proposal, all *outcome) ([]*proposal, *outcome) {
 	low, high, best := 0, len(fixes), all
 	for i := 0; i < halvings && high-low > 1 && s.err == nil; i++ {
 		middle := (low + high) / 2
@@ -64,9 +64,9 @@ func (s *search) asGood(from, o, as *outcome) bool {
 }
 
 // applicable leaves out each fix that conflicts with an earlier one.
-func applicable(w world, fixes []*fix) (out []*fix) {
+func applicable(w world, fixes []*proposal) (out []*proposal) {
 	for _, f := range fixes {
-		if next, _, ok := apply(w, []*fix{f}); ok {
+		if next, _, ok := apply(w, []*proposal{f}); ok {
 			w, out = next, append(out, f)
 		}
 	}

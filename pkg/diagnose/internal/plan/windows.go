@@ -9,7 +9,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 )
 
-func (x *fixer) openBudget(pool *karpenter.NodePool, reason karpenter.Reason) *fix {
+func (x *fixer) openBudget(pool *karpenter.NodePool, reason karpenter.Reason) *proposal {
 	return x.budgetFix("budget "+string(reason), pool, func(w *world) (scaledown.FixOption, bool) {
 		return w.OpenBudget(w.Cluster.Pools[pool.Name], x.sizes[pool.Name], x.Windows, reason)
 	})

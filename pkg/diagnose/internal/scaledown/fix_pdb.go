@@ -13,6 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -110,7 +111,7 @@ func (o *Overlay) addReplica(pdb *policyv1.PodDisruptionBudget, held, selected [
 		option.Planned = false
 		option.Warn(report.CautionPrecondition, "Do this only if two replicas of the application can run at once, and share its volumes.")
 	}
-	option.Remedy = facts.CheckReplicas(o.in.Snap, option.Remedy)
+	option.Remedy = fix.CheckReplicas(o.in.Snap, option.Remedy)
 	option.Planned = option.Planned && !check.Failed(option.Remedy)
 	return []FixOption{option}
 }

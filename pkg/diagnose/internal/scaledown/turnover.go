@@ -1,7 +1,6 @@
 package scaledown
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -64,15 +63,4 @@ func AddTurnover(c *Cluster, pool string, to *report.PoolSummary) {
 	for reason, nodes := range t.Nodes {
 		to.Removed[string(reason)] = nodes
 	}
-}
-
-// turnoverNote is empty if turnover is high, because a finding then has the counts.
-func turnoverNote(t *report.Turnover) string {
-	switch {
-	case t == nil || t.High:
-		return ""
-	case t.Source == turnover.FromEvents:
-		return "Nodes disrupted recently, by reason: " + Disruptions(t.Nodes) + "."
-	}
-	return fmt.Sprintf("Disrupted in %s: %s. Turnover is not high.", Span(t.Until.Sub(t.From.Time)), cmp.Or(Disruptions(t.Nodes), "no nodes"))
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/profile"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/cpulimit"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -200,7 +201,7 @@ func (v *Verdict) addLeak(c *facts.Pod, findings []report.Finding) []report.Find
 // Undo is the fix for the state worse. c is the pod that decides, or nil.
 func (v *Verdict) Undo(s *snapshot.Snapshot, c *facts.Pod) report.Remedy {
 	if o := v.log.Workload; o != nil {
-		return o.Rollback(s, c)
+		return fix.Rollback(o, s, c)
 	}
 	return report.Remedy{Summary: "No undo is known: a pod keeps no earlier revision. Restore the old values from its manifest."}
 }

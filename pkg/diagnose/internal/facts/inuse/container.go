@@ -31,7 +31,7 @@ func MemoryOf(c *facts.Pod, k facts.Container) (Memory, bool) {
 			break
 		}
 	}
-	if best.limitBecause == nil {
+	if best.LimitBecause == nil {
 		best.limitFromSpec(c, k)
 	}
 	best.Total = max(best.Total, best.Anon+best.Cache+best.Slab)
@@ -43,7 +43,7 @@ func MemoryOf(c *facts.Pod, k facts.Container) (Memory, bool) {
 func (m *Memory) limitFromSpec(c *facts.Pod, k facts.Container) {
 	if own := memcg.OwnLimits(k); len(own) > 0 {
 		m.Limit = own[0]
-		m.limitBecause = []report.Evidence{c.PodField(k.Field("spec")+".resources.limits.memory", k.Resources.Limits.Memory().String(), "")}
+		m.LimitBecause = []report.Evidence{c.PodField(k.Field("spec")+".resources.limits.memory", k.Resources.Limits.Memory().String(), "")}
 	}
 	if m.Most == report.Proven {
 		m.Most = report.Likely
@@ -101,7 +101,7 @@ func OfGroup(c *facts.Pod, g memcg.Group) (m Memory) {
 		m.take(&m.Total, g.Current, c.FileEvidence(g.Group.File("memory.current"), "", "", all))
 	}
 	if g.LimitErr == nil {
-		m.limitBecause = []report.Evidence{c.FileEvidence(g.Group.File("memory.max"), "", g.Limit.String(), g.Who)}
+		m.LimitBecause = []report.Evidence{c.FileEvidence(g.Group.File("memory.max"), "", g.Limit.String(), g.Who)}
 	}
 	if g.Limited() {
 		m.Limit = g.Limit.Bytes
@@ -113,18 +113,18 @@ func OfGroup(c *facts.Pod, g memcg.Group) (m Memory) {
 	if g.StatErr != nil || !ok {
 		return m.estimated(Usage)
 	}
-	m.Held, m.Basis, m.Most, m.arithmetic = held.Bytes, Unreclaimable, report.Proven, held.Arithmetic
+	m.Held, m.Basis, m.Most, m.Arithmetic = held.Bytes, Unreclaimable, report.Proven, held.Arithmetic
 	if held.Floor {
 		m.Basis = PartlyUnreclaimable
 	}
-	m.heldBecause = g.StatEvidence(c, "anon", memcg.AnonMeans, "shmem", shared, "kernel", "kernel memory",
+	m.HeldBecause = g.StatEvidence(c, "anon", memcg.AnonMeans, "shmem", shared, "kernel", "kernel memory",
 		"slab_reclaimable", "the reclaimable part of kernel memory", "sock", "socket buffers")
 	switch room, known := memcg.SwapRoom(c, g); {
 	case !known:
 		m.Most = report.Likely
 	case room > 0:
 		m.Swappable = min(room, m.Anon+m.Shared, m.Held)
-		m.arithmetic += fmt.Sprintf("; minus %d that fit in swap = %d", m.Swappable, m.Held-m.Swappable)
+		m.Arithmetic += fmt.Sprintf("; minus %d that fit in swap = %d", m.Swappable, m.Held-m.Swappable)
 	}
 	return m
 }

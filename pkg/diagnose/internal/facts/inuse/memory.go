@@ -2,13 +2,10 @@ package inuse
 
 import (
 	"fmt"
-	"strings"
 	"time"
 
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memcg"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -32,9 +29,9 @@ type Memory struct {
 	// Because is the evidence for the amounts.
 	Because []report.Evidence
 
-	// heldBecause replaces Because as the evidence for Held, and arithmetic is its sum.
-	heldBecause, limitBecause []report.Evidence
-	arithmetic                string
+	// HeldBecause replaces Because as the evidence for Held, and arithmetic is its sum.
+	HeldBecause, LimitBecause []report.Evidence
+	Arithmetic                string
 }
 
 // Basis is how Held relates to unreclaimable memory.
@@ -78,43 +75,6 @@ func (m Memory) NearLimit() facts.Answer {
 
 // NeverHigher reports whether a peak is about the same as a usage, and left some of the limit free.
 func NeverHigher(peak, usage, limit uint64) bool { return peak <= min(usage+limit/50, limit/100*97) }
-
-// NearLimitFinding is the finding for a measurement that is near its limit, without a cause or a fix. who is "container app" or
-// "the pod's cgroup".
-func (m Memory) NearLimitFinding(subject report.Subject, who string) (report.Finding, bool) {
-	if m.NearLimit() != facts.Yes {
-		return report.Finding{}, false
-	}
-	held, share := m.Held-m.Swappable, min(m.Share(), 1)
-	left := check.Bytes(m.Limit - min(held, m.Limit))
-	kind, amount := "unreclaimable", check.BothBytes(held)
-	headline := left + " of memory remains before an OOM kill"
-	switch {
-	case m.Basis == PartlyUnreclaimable:
-		amount = "at least " + amount
-	case m.Basis == Anonymous && m.Shared > 0:
-		kind = "anonymous memory and tmpfs"
-	case m.Basis == Anonymous:
-		kind = "anonymous memory"
-	case m.Basis == WorkingSet:
-		kind, headline = "in use, possibly including page cache", "memory usage is close to the limit"
-	}
-	verb := "uses"
-	if !m.Until.IsZero() {
-		verb, headline = "peaked at", fmt.Sprintf("memory usage peaked at %s of the limit", check.Percent(share))
-	}
-	because := m.heldBecause
-	if because == nil {
-		because = m.Because
-	}
-	f := report.NewFinding(report.MemoryNearLimit, m.Most, subject, fmt.Sprintf("%s %s %s, %s of its limit of %s. That is %s.",
-		check.Sentence(who), verb, amount, check.Percent(share), check.BothBytes(m.Limit), kind))
-	f.Because = append(append(f.Because, m.limitBecause...), because...)
-	f.Headline, f.Harm = headline, share
-	f.Arithmetic = strings.TrimPrefix(fmt.Sprintf("%s; %d / %d = %s", m.arithmetic, held, m.Limit, check.Percent(m.Share())), "; ")
-	f.Figures = []report.Figure{{Name: "memory", Share: &share, Text: memsize.PartOf(held, m.Limit) + " now (" + kind + ")"}}
-	return f, true
-}
 
 // take notes an amount with its source, unless no machine has so much.
 func (m *Memory) take(to *uint64, amount uint64, e report.Evidence) {

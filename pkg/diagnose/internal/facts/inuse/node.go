@@ -51,8 +51,8 @@ func OfNode(n *facts.Node) (figures []report.Figure, because []report.Evidence) 
 	return figures, because
 }
 
-// nearlyFull reports whether less than 3 % of the node's memory is left.
-func nearlyFull(n *facts.Node) bool {
+// NearlyFull reports whether less than 3 % of the node's memory is left.
+func NearlyFull(n *facts.Node) bool {
 	const little = 0.03
 	info, _ := cgroup.ReadMeminfo(n.FS)
 	if free, ok := info["MemAvailable"]; ok && float64(free) < little*float64(info["MemTotal"]) {

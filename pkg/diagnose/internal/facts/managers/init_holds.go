@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	corev1 "k8s.io/api/core/v1"
-
 	"github.com/noderes/kubectl-noderes/pkg/alloc/cpuset"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
@@ -15,7 +13,7 @@ import (
 // InitHold are CPUs that stay booked for init containers of a pod that are done.
 type InitHold struct {
 	CPUs        cpuset.Set
-	pod         *facts.Pod
+	Pod         *facts.Pod
 	Inits, Apps cpuset.Set
 	Names       []string
 	Because     []report.Evidence
@@ -23,7 +21,7 @@ type InitHold struct {
 
 // InitHoldOf finds them in an active pod.
 func InitHoldOf(c *facts.Pod) (InitHold, bool) {
-	h := InitHold{pod: c}
+	h := InitHold{Pod: c}
 	for _, k := range c.Containers() {
 		set, ok := c.OwnedCPUs(c.UID, k.Name)
 		switch {
@@ -45,26 +43,7 @@ func InitHoldOf(c *facts.Pod) (InitHold, bool) {
 
 // Text says whom the CPUs are booked for.
 func (h InitHold) Text() string {
-	return fmt.Sprintf("%s %s %s allocated to a completed init container of %s", check.Noun(h.CPUs.Size(), "CPU"), h.CPUs, check.Verb(h.CPUs.Size(), "stays", "stay"), h.pod.Object.Name)
-}
-
-// Remedy has the app take the CPUs over. An only init container that asks for fewer than
-// the first container of the app gets as many.
-func (h InitHold) Remedy() report.Remedy {
-	const effect = "With the same request or the same cores, the app container reuses all the init container's CPUs. A fractional request allocates none."
-	if spec := h.pod.Object.Spec; len(h.Names) == 1 && len(spec.Containers) > 0 {
-		app := spec.Containers[0].Resources.Requests[corev1.ResourceCPU]
-		for i := range spec.InitContainers {
-			if k := &spec.InitContainers[i]; k.Name == h.Names[0] && k.Resources.Requests.Cpu().Cmp(app) < 0 && app.MilliValue()%1000 == 0 {
-				cpus := corev1.ResourceList{corev1.ResourceCPU: app}
-				r := h.pod.Recreate(k.Name, fmt.Sprintf("Set init container %s of %s to %s CPUs, the same as the app container, which then reuses them.", k.Name, h.pod.Object.Name, app.String()), cpus, cpus)
-				r.Effect = effect
-				return r
-			}
-		}
-	}
-	return report.Remedy{Summary: "Give the init container the same CPU request as the first app container, or a fractional request.", Effect: effect,
-		Cautions: report.Warn(report.CautionNote, "A fractional request keeps the pod Guaranteed as long as requests equal limits.")}
+	return fmt.Sprintf("%s %s %s allocated to a completed init container of %s", check.Noun(h.CPUs.Size(), "CPU"), h.CPUs, check.Verb(h.CPUs.Size(), "stays", "stay"), h.Pod.Object.Name)
 }
 
 // InitHolds are those of all pods of the node.

@@ -38,7 +38,7 @@ type ReplayInput struct {
 func (n *Node) readReplayInput() (ReplayInput, error) {
 	m := ReplayInput{Budget: &SearchBudget{}}
 	var err error
-	if m.Config, err = n.managerConfig(); err != nil {
+	if m.Config, err = n.ManagerConfig(); err != nil {
 		return m, err
 	}
 	if m.Recorded, err = n.recordedState(); err != nil {
@@ -60,12 +60,12 @@ func (n *Node) readReplayInput() (ReplayInput, error) {
 
 // EmptyInput is the node without any pod, which needs no checkpoint.
 func (n *Node) EmptyInput() (ReplayInput, error) {
-	config, err := n.managerConfig()
+	config, err := n.ManagerConfig()
 	return ReplayInput{Config: config, Budget: &SearchBudget{}}, err
 }
 
-// managerConfig is what decides about the managers, without their state.
-func (n *Node) managerConfig() (node.Config, error) {
+// ManagerConfig is what decides about the managers, without their state.
+func (n *Node) ManagerConfig() (node.Config, error) {
 	if n.Name == "" {
 		return node.Config{}, facts.ErrNoNode
 	}

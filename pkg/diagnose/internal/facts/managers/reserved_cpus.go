@@ -22,7 +22,7 @@ func (n *Node) ReservedCPUs() (cpuset.Set, bool) {
 
 // pickReservedCPUs starts a CPU Manager without state, which picks them.
 func (n *Node) pickReservedCPUs() (cpuset.Set, bool) {
-	c, err := n.managerConfig()
+	c, err := n.ManagerConfig()
 	if err != nil || n.Config.CPUManagerPolicy != "static" {
 		return cpuset.Set{}, false
 	}

@@ -18,7 +18,7 @@ func (n *Node) StartChecked() (said []string, because []report.Evidence, sums st
 	}
 	capacity := n.Capacity()
 	reservation, err := n.Config.Reservation(capacity, n.Rules.Minor)
-	if _, partial := n.managerConfig(); err != nil || partial != nil || len(n.StartFaults()) > 0 {
+	if _, partial := n.ManagerConfig(); err != nil || partial != nil || len(n.StartFaults()) > 0 {
 		return nil, nil, ""
 	}
 	because = []report.Evidence{
@@ -44,7 +44,7 @@ func (n *Node) StartChecked() (said []string, because []report.Evidence, sums st
 // well: all of it where its content was compared with the machine too, which a
 // policy that keeps no books does not need; else its checksum, if it has one.
 func (n *Node) CheckpointChecked(manager string, keepsBooks bool, sums []checkpoint.Checksum) string {
-	c, err := n.managerConfig()
+	c, err := n.ManagerConfig()
 	compared := n.ConfigErr == nil && (!keepsBooks || err == nil)
 	if manager == "Memory" && keepsBooks && compared {
 		compared = n.memoryKnown(c.Topology)

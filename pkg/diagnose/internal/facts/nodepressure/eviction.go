@@ -13,7 +13,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/cgroup/eviction"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
 // Disk says whether the node was short of room or inodes on a disk.
@@ -64,21 +63,6 @@ func (t Eviction) Headline() string {
 // PlainResource is a resource of the eviction manager as people call it.
 func PlainResource(name string) string {
 	return cmp.Or(map[string]string{"ephemeral-storage": "disk space", "pids": "PIDs"}[name], name)
-}
-
-// OwnDoing is what to do about a pod that held most of what was missing of a resource that nobody can ask for.
-func (t Eviction) OwnDoing() (report.Remedy, bool) {
-	k, ok := t.Largest()
-	if !ok || !t.Filled() {
-		return report.Remedy{}, false
-	}
-	switch t.Resource {
-	case "pids":
-		return report.Remedy{Summary: fmt.Sprintf("Find what starts so many processes or threads in %s. Set podPidsLimit in the kubelet configuration so that one pod cannot use all PIDs.", k.Name)}, true
-	case "inodes":
-		return report.Remedy{Summary: fmt.Sprintf("Make %s create fewer files on the node's disk, delete old files, or move them to a dedicated volume.", k.Name)}, true
-	}
-	return report.Remedy{}, false
 }
 
 // Amount is one of the message as a size, or as a count of what is counted.

@@ -28,7 +28,7 @@ func LimitRanges(pod *corev1.Pod, ranges []corev1.LimitRange) *Violation {
 				if v := outside(item, r); v != nil {
 					v.By, v.Detail = "LimitRange "+ranges[i].Name, v.Detail+" per "+per
 					if b := v.Bound; b != nil {
-						b.Kind, b.Meta, b.item, b.itemType = limitRangeKind, &ranges[i].ObjectMeta, index, item.Type
+						b.Kind, b.Meta, b.Item, b.ItemType = limitRangeKind, &ranges[i].ObjectMeta, index, item.Type
 					}
 					return v
 				}

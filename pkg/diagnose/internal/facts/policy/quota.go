@@ -67,7 +67,7 @@ func Quotas(r Replacement, quotas []corev1.ResourceQuota) *Violation {
 					detail += " while the old pod still runs"
 				}
 				return &Violation{Reason: QuotaExceeded, Resource: name, By: "ResourceQuota " + q.Name, Detail: detail,
-					Bound: &Bound{Kind: quotaKind, Meta: &q.ObjectMeta, Key: key, Now: most, Needed: needed}}
+					Bound: &Bound{Kind: QuotaKind, Meta: &q.ObjectMeta, Key: key, Now: most, Needed: needed}}
 			}
 		}
 	}

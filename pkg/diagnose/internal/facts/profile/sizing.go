@@ -28,7 +28,7 @@ type Sizing struct {
 	// Fills is set if the program fills a heap, pool or cache by design, so that growth may level off.
 	Fills bool
 
-	profile *Profile
+	Profile *Profile
 	runtime program.Name
 	counts  bool
 }
@@ -146,7 +146,7 @@ func (p *Profile) Workers() (Sizing, bool) {
 func (p *Profile) sizing(of func(program.Runtime) program.Sizer, node program.Follows) (Sizing, bool) {
 	row, guess := p.Row()
 	base := program.Lookup(row.Base())
-	s := Sizing{Sizer: of(row), Program: cmp.Or(string(row.Name), p.Program, "The program"), Because: p.Because, Guess: guess, Fills: row.Bounded || base.Bounded, profile: p, runtime: base.Name}
+	s := Sizing{Sizer: of(row), Program: cmp.Or(string(row.Name), p.Program, "The program"), Because: p.Because, Guess: guess, Fills: row.Bounded || base.Bounded, Profile: p, runtime: base.Name}
 	if s.Name == "" {
 		s.Sizer = of(base)
 	}
@@ -193,7 +193,7 @@ func (s Sizing) ByNode() bool {
 
 // inFile reports whether advice should point to the configuration file.
 func (s Sizing) inFile() bool {
-	return s.Flag == nil && s.Form != program.Variable && s.profile.RowWith(s.Setting).File.Name != ""
+	return s.Flag == nil && s.Form != program.Variable && s.Profile.RowWith(s.Setting).File.Name != ""
 }
 
 // Label is the setting's name where it is to be set.
@@ -233,8 +233,8 @@ func (s Sizing) Fit(limit uint64) (string, bool) {
 
 // place is where the setting is, or would be, in effect.
 func (s Sizing) place() string {
-	row, _ := s.profile.Row()
-	own := s.profile.RowWith(s.Setting)
+	row, _ := s.Profile.Row()
+	own := s.Profile.RowWith(s.Setting)
 	switch f := s.Flag; {
 	case f != nil && f.Source == Args:
 		return "the container's args"
@@ -258,7 +258,7 @@ func (s Sizing) Advice(limit uint64) string {
 	if s.How != "" && (ok || !strings.Contains(s.How, "VALUE")) {
 		return strings.ReplaceAll(s.How, "VALUE", value)
 	}
-	row := s.profile.RowWith(s.Setting)
+	row := s.Profile.RowWith(s.Setting)
 	text := fmt.Sprintf("set %s in %s", row.AsArgument(s.Setting, value), s.place())
 	switch {
 	case !ok && s.Follows == program.Unbounded && s.present() == 0:
@@ -279,7 +279,7 @@ func (s Sizing) Advice(limit uint64) string {
 
 // Alternative is the advice as it follows a fix that raises the limit.
 func (s Sizing) Alternative(limit uint64) string {
-	if row, _ := s.profile.Row(); row.GrowsWith != "" && s.Role == program.HeapMax {
+	if row, _ := s.Profile.Row(); row.GrowsWith != "" && s.Role == program.HeapMax {
 		return fmt.Sprintf("%s's usage grows with %s.", s.Program, row.GrowsWith)
 	}
 	if _, ok := s.Fit(limit); !ok && !s.counts && s.Minimum > 0 && s.present() <= uint64(s.Minimum) && s.Role != program.HeapMax {
@@ -290,21 +290,6 @@ func (s Sizing) Alternative(limit uint64) string {
 
 // Exceeds reports whether the setting may be above a number of threads or workers.
 func (s Sizing) Exceeds(count uint64) bool { return s.present() == 0 || s.present() > count }
-
-// Remedy is the advice as a fix. It has no command, because the setting's chain was not observed.
-func (s Sizing) Remedy(limit uint64) report.Remedy {
-	r := report.Remedy{Summary: check.Sentence(s.Advice(limit)) + "."}
-	if value, ok := s.Fit(limit); ok {
-		r.Settings = []report.Setting{s.profile.Advised(s.Setting, value)}
-	}
-	if s.Risk != "" {
-		r.Warn(report.CautionSideEffect, s.Risk)
-	}
-	if row, _ := s.profile.Row(); row.Docs != "" {
-		r.Effect = fmt.Sprintf("%s. See %s", s.Origin(), row.Docs)
-	}
-	return r
-}
 
 // Advised is a value that the user is to give a setting, with the one that it has now.
 func (p *Profile) Advised(s program.Setting, value string) report.Setting {

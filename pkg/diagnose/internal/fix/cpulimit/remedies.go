@@ -14,6 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -93,7 +94,7 @@ func (d demand) removeRemedy(c *facts.Pod, alternative string) (report.Remedy, b
 	if !d.Steady() && d.HasUsage {
 		summary = "Remove limits.cpu: the bursts are short, and busy CPUs are still shared by requests.cpu."
 	}
-	if r, ok := c.RemoveLimit(d.Container.Name, summary+alternative, corev1.ResourceCPU); ok {
+	if r, ok := fix.RemoveLimit(c, d.Container.Name, summary+alternative, corev1.ResourceCPU); ok {
 		r.Effect = effect
 		return r, true
 	}
@@ -133,7 +134,7 @@ func (d demand) poolSetting(pool threadPool, n int) report.Remedy {
 	}
 	switch {
 	case pool.sizing != nil:
-		r = pool.sizing.Remedy(uint64(n))
+		r = fix.AdviseSetting(*pool.sizing, uint64(n))
 		r.Short, r.Effect = "run fewer threads", d.poolEffect(n)
 	case pool.condition != "":
 		r.Summary = fmt.Sprintf("Keep the limit, and run at most %s at once. %s, set %s to %d.", check.Plural(n, "thread"), pool.condition, check.Join(pool.variables), n)
@@ -153,7 +154,7 @@ func (d demand) poolRemedy(c *facts.Pod, pool threadPool, n int) report.Remedy {
 			fmt.Sprintf("One thread can deliver the average usage of %s, and a burst ends sooner than it does under the present quota.", check.Cores(d.used())), 1, pool.env(1)...)
 	}
 	summary := fmt.Sprintf("Set %s to %d, so that its threads fit the limit.", check.Join(pool.variables), n)
-	r := c.Configure(summary, change.Resources{Container: d.Container.Name, Env: pool.env(n)})
+	r := fix.Configure(c, summary, change.Resources{Container: d.Container.Name, Env: pool.env(n)})
 	r.Effect = d.poolEffect(n)
 	return r
 }
@@ -181,9 +182,9 @@ func setLimit(c *facts.Pod, container, summary, effect string, cpus float64, env
 	var r report.Remedy
 	switch _, whose := c.LimitField(container, corev1.ResourceCPU); {
 	case container != "" && facts.OfContainer(whose):
-		r = c.RaiseLimit(container, summary, corev1.ResourceCPU, Quantity(cpus), env...)
+		r = fix.RaiseLimit(c, container, summary, corev1.ResourceCPU, Quantity(cpus), env...)
 	case specLimit(c, "") > 0:
-		r = c.ChangePod(summary, nil, corev1.ResourceList{corev1.ResourceCPU: Quantity(cpus)})
+		r = fix.ChangePod(c, summary, nil, corev1.ResourceList{corev1.ResourceCPU: Quantity(cpus)})
 	default:
 		// The pod's limit is the sum of its containers': the one that uses most gets what is missing.
 		busiest, used := "", -1.0
@@ -195,7 +196,7 @@ func setLimit(c *facts.Pod, container, summary, effect string, cpus float64, env
 		if busiest == "" {
 			return report.Remedy{Summary: "Raise limits.cpu of the busiest container; the pod's limit is the sum of all."}
 		}
-		r = c.RaiseLimit(busiest, summary, corev1.ResourceCPU, Quantity(max(cpus, specLimit(c, busiest))))
+		r = fix.RaiseLimit(c, busiest, summary, corev1.ResourceCPU, Quantity(max(cpus, specLimit(c, busiest))))
 	}
 	r.Effect = effect
 	return r

@@ -11,6 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/exits"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memcg"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/profile"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/internal/program"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -140,7 +141,7 @@ func heapFull(p *profile.Profile, log profile.Log, limit uint64) (Advice, bool) 
 	}
 	if runtime == program.DotNet && now.Flag == nil || now.Flag != nil && now.Flag.Computed && raised > 0 {
 		raised, a.Arithmetic = StepOn(p.Pod, limit), ""
-		a.Remedies = []report.Remedy{p.Pod.Configure(fmt.Sprintf("Raise limits.memory to %s. The heap grows with it.", Quantity(raised)), change.Resources{Container: p.Container.Name, Own: Resources(p.Container.Resources, raised)})}
+		a.Remedies = []report.Remedy{fix.Configure(p.Pod, fmt.Sprintf("Raise limits.memory to %s. The heap grows with it.", Quantity(raised)), change.Resources{Container: p.Container.Name, Own: Resources(p.Container.Resources, raised)})}
 	} else {
 		a.Remedies = largerHeap(p, now, heap, goal, limit, raised)
 	}
@@ -308,6 +309,6 @@ func sharedMemory(p *profile.Profile, limit, failed uint64) (Advice, bool) {
 	} else if limit > 0 {
 		goal += ", which fits in the memory limit"
 	}
-	a.Remedies = []report.Remedy{c.Configure(goal+".", want)}
+	a.Remedies = []report.Remedy{fix.Configure(c, goal+".", want)}
 	return a, true
 }

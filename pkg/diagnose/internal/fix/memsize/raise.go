@@ -9,6 +9,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -30,7 +31,7 @@ type Replicas struct {
 
 // Headroom is the need of a container that is near its limit but was not killed.
 func Headroom(limit uint64) Need {
-	return Need{Limit: max(limit/2*3, limit+facts.WholeSteps), Why: "that leaves headroom above the current usage."}
+	return Need{Limit: max(limit/2*3, limit+fix.WholeSteps), Why: "that leaves headroom above the current usage."}
 }
 
 const demandUnknown = "this is a generous guess: the real demand is unknown."
@@ -62,7 +63,7 @@ func Raise(c *facts.Pod, k facts.Container, podLevel bool, need Need) (report.Re
 			need.Why = strings.TrimSuffix(cmp.Or(need.Why, demandUnknown), ".") + "; " + peaked
 		}
 	}
-	if node := Allocatable(c) &^ (facts.WholeSteps - 1); node > 0 && want > node {
+	if node := Allocatable(c) &^ (fix.WholeSteps - 1); node > 0 && want > node {
 		const larger = "Reduce memory usage or use a larger node. The limit already covers"
 		switch want = node; {
 		case want <= limit:
@@ -91,9 +92,9 @@ func Raise(c *facts.Pod, k facts.Container, podLevel bool, need Need) (report.Re
 	}
 	summary := fmt.Sprintf("Raise %s to %s%s. %s", field, amounts.Limits.Memory(), andRequest, check.Sentence(cmp.Or(need.Why, demandUnknown)))
 	if podLevel {
-		return c.ChangePod(summary, amounts.Requests, amounts.Limits), true
+		return fix.ChangePod(c, summary, amounts.Requests, amounts.Limits), true
 	}
-	return c.Change(k.Name, summary, amounts.Requests, amounts.Limits), true
+	return fix.Change(c, k.Name, summary, amounts.Requests, amounts.Limits), true
 }
 
 // healthyReplicas adds the replicas whose cgroups were read. One that reached its limit is left out, as page cache fills any.

@@ -11,6 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/profile"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/internal/program"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -160,7 +161,7 @@ func (e Edit) Remedy(goal string, limit uint64) report.Remedy {
 		}
 	}
 	if len(e.env) > 0 || limit > 0 {
-		r = c.Configure(r.Summary, want)
+		r = fix.Configure(c, r.Summary, want)
 	}
 	r.Settings, r.Cautions = settings, r.Cautions.And(e.cautions)
 	if own := e.profile.Owner().Memory; own.Script && own.Risk != "" && own.Name == e.options[0].Name {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/internal/program"
 )
 
@@ -50,7 +51,7 @@ func WithHeadroom(demand uint64) uint64 { return RoundUp(min(demand, largest) / 
 
 // RoundUp gives a size that people write.
 func RoundUp(bytes uint64) uint64 {
-	return (min(bytes, 1<<60) + facts.WholeSteps - 1) &^ (facts.WholeSteps - 1)
+	return (min(bytes, 1<<60) + fix.WholeSteps - 1) &^ (fix.WholeSteps - 1)
 }
 
 // RoundDown gives a size that people write, in steps that suit a small heap.

@@ -13,6 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -38,7 +39,7 @@ func nodeWouldHang(n *nodeView) []report.Finding {
 		f.Headline = "the kubelet hangs at startup while choosing its reserved CPUs"
 		f.Remedies = []report.Remedy{{Summary: "List the reserved CPUs in reservedSystemCPUs, or remove distribute-cpus-across-numa.", Effect: fmt.Sprintf("Kubelet 1.%d then has no CPUs to distribute at startup.", n.Rules.Minor),
 			Steps: change.KubeletConfig(n.Name, change.Field(nil, "cpuManagerPolicyOptions", "distribute-cpus-across-numa"))}}
-		n.managers.CheckStart(&f.Remedies[0], fault)
+		nodefix.CheckStart(n.managers, &f.Remedies[0], fault)
 		f.Reason, f.ShortFix = "ReservedCPUDistribution", "set reservedSystemCPUs"
 		out = append(out, f)
 	}
@@ -75,7 +76,7 @@ func deviceHintsHang(c *podView) []report.Finding {
 	f.Headline = fmt.Sprintf("the kubelet hangs computing device hints for %d NUMA nodes", len(ids))
 	f.Remedies = []report.Remedy{
 		{Summary: "Set topologyManagerPolicy to none and restart the kubelet.",
-			Steps:  change.KubeletConfig(c.Node.Name, change.Field("none", "topologyManagerPolicy")).Then(c.RestartKubelet()),
+			Steps:  change.KubeletConfig(c.Node.Name, change.Field("none", "topologyManagerPolicy")).Then(nodefix.RestartKubelet(c.Pod.Node)),
 			Effect: "The kubelet then computes no hints. Kubelet 1.37 evaluates only NUMA nodes that have such devices."},
 	}
 	if unknown := c.managers.UnknownDevices(c.Object); len(unknown) > 0 {
@@ -109,7 +110,7 @@ func notBegun(c *podView) []report.Finding {
 		return nil // that is told of as such
 	}
 	f.Because = append(f.Because, c.PodField("status.startTime", "none", "the kubelet sets this field when it picks up the pod"))
-	f.Remedies = []report.Remedy{{Summary: "Read the kubelet's log.", Steps: c.ReadKubeletLog()}}
+	f.Remedies = []report.Remedy{{Summary: "Read the kubelet's log.", Steps: nodefix.ReadKubeletLog(c.Pod.Node)}}
 	return []report.Finding{f}
 }
 

@@ -13,6 +13,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -59,7 +61,7 @@ func (c *podView) wholeCores(pod *corev1.Pod, perCore int64, up bool) []candidat
 		}
 		whole := cpuQuantity(int(count))
 		cpus, size := corev1.ResourceList{corev1.ResourceCPU: whole}, fmt.Sprintf("%d CPUs (whole cores) in container %s", count, k.Name)
-		each, sizes = append(each, c.Recreate(k.Name, "Request "+size+".", cpus, cpus)), append(sizes, size)
+		each, sizes = append(each, fix.Recreate(c.Pod, k.Name, "Request "+size+".", cpus, cpus)), append(sizes, size)
 		pod = requesting(pod, k.Name, corev1.ResourceCPU, whole)
 	}
 	switch machine := c.VirtualMachine(); {
@@ -101,7 +103,7 @@ func (a *admissionReplay) checkedRemedies(n *nodeView, candidates []candidate) (
 		case facts.Yes:
 			k.Effect, k.Check = replayedEffect, a.admitted()
 		case facts.No:
-			k.Remedy = report.Remedy{Summary: k.Summary, Check: &report.Check{Outcome: report.Fails, Reason: managers.PodWouldBeRejected,
+			k.Remedy = report.Remedy{Summary: k.Summary, Check: &report.Check{Outcome: report.Fails, Reason: nodefix.PodWouldBeRejected,
 				Detail: fmt.Sprintf("Node %s would reject that pod now: %s.", n.Name, rejection)}}
 		}
 		out = append(out, k.Remedy)
@@ -115,7 +117,7 @@ func (a *admissionReplay) assumesEmptyNode() bool { return a.past && a.present =
 // admitted is the check of a remedy whose pod the replay admits.
 func (a *admissionReplay) admitted() *report.Check {
 	if a.assumesEmptyNode() {
-		return managers.NotChecked(managers.ReplayUnavailable, "An empty node would admit the pod, but the allocations of other pods were not read.")
+		return nodefix.NotChecked(nodefix.ReplayUnavailable, "An empty node would admit the pod, but the allocations of other pods were not read.")
 	}
 	passed := []report.CheckName{report.CheckKubeletManagers}
 	return &report.Check{Outcome: report.Clears, Passed: passed, Detail: report.PassedText(passed)}

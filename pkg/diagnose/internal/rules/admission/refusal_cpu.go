@@ -13,6 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/alloc/cpuset"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -118,7 +119,7 @@ func (n *nodeView) heldForInit(f *report.Finding, lacking int) {
 		why += fmt.Sprintf(", and more by init containers of %s", check.Plural(len(texts)-1, "other pod"))
 	}
 	f.Figures = []report.Figure{report.FigureCause.Row(why)} // the rule and who has the other CPUs matter no more
-	f.Remedies = append([]report.Remedy{holds[0].Remedy()}, f.Remedies...)
+	f.Remedies = append([]report.Remedy{fix.ReuseInitCPUs(holds[0])}, f.Remedies...)
 }
 
 // cpuWish is what the NUMA nodes have of CPUs.

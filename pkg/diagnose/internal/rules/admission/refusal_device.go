@@ -13,6 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -254,7 +255,7 @@ func (c *podView) deviceRemedies(d deviceRefusal, s deviceState) []report.Remedy
 		anew.Summary += " If new pods are also rejected, read the device plugin's log, then restart the kubelet."
 		return []report.Remedy{anew, {
 			Summary: "Recreate the pod. If new pods are also rejected, restart the kubelet to release devices of deleted pods.",
-			Steps:   c.RestartKubelet(), Effect: "Running pods keep running, and the kubelet readmits them.",
+			Steps:   nodefix.RestartKubelet(c.Pod.Node), Effect: "Running pods keep running, and the kubelet readmits them.",
 		}}
 	case d.cause == devicesTaken:
 		return []report.Remedy{c.elsewhere(makeRoom)}
@@ -263,7 +264,7 @@ func (c *podView) deviceRemedies(d deviceRefusal, s deviceState) []report.Remedy
 	if devicePluginErrors.Is(d.says, "SchedulerMismatch") {
 		look.Summary += " The plugin seems to disagree with its scheduler, so check the pod's schedulerName."
 	}
-	look.Steps = facts.SeeDevicePlugin(c.Node.Name, c.Pods, d.resource).Steps
+	look.Steps = nodefix.SeeDevicePlugin(c.Node.Name, c.Pods, d.resource).Steps
 	cordon := report.Remedy{Summary: "Cordon the node until its devices work again. Look for the error in the device plugin's log and the kernel log.", Steps: change.Cordon(c.Node.Name)}
 	if c.host.cordoned(c.Node.Name) {
 		return []report.Remedy{look}

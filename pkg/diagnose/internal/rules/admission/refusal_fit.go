@@ -12,6 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -169,7 +170,7 @@ func (c *podView) neverFits(f *report.Finding, m misfit) (report.Remedy, bool) {
 	if _, limited := asking[0].Resources.Limits[m.resource]; limited {
 		limits = requests
 	}
-	return c.Recreate(asking[0].Name, summary, requests, limits), true
+	return fix.Recreate(c.Pod, asking[0].Name, summary, requests, limits), true
 }
 
 // fits says whether the kubelet's fit check would pass the pod by now.

@@ -15,6 +15,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -144,9 +146,9 @@ func (a *admissionReplay) resized(container string, name corev1.ResourceName, q 
 		}
 	}
 	if a.past {
-		return a.object.Recreate(container, summary, requests, limits)
+		return fix.Recreate(a.object, container, summary, requests, limits)
 	}
-	return a.object.Change(container, summary, requests, limits)
+	return fix.Change(a.object, container, summary, requests, limits)
 }
 
 // replacing are controllers of other groups than Kubernetes' own that make a new pod for one that
@@ -157,7 +159,7 @@ var replacing = []string{"ReplicationController", "CloneSet", "StatefulSet", "Da
 func (c *podView) afresh() report.Remedy {
 	pod := c.Object
 	if facts.IsStatic(pod) {
-		return report.Remedy{Summary: facts.MoveManifest(pod)}
+		return report.Remedy{Summary: fix.MoveManifest(pod)}
 	}
 	if owner := metav1.GetControllerOf(pod); owner != nil {
 		if _, known := workload.Of(&pod.ObjectMeta); !known && !slices.Contains(replacing, owner.Kind) {
@@ -170,7 +172,7 @@ func (c *podView) afresh() report.Remedy {
 		return report.Remedy{Summary: summary, Cautions: report.Warn(report.CautionDataLoss, "Deleting the failed pod also deletes its status and logs."),
 			Steps: change.Delete(change.Pod(pod.Namespace, pod.Name))}
 	}
-	return c.Remake("Recreate the pod. The kubelet does not retry a rejected pod.")
+	return fix.Remake(c.Pod, "Recreate the pod. The kubelet does not retry a rejected pod.")
 }
 
 // AllNodesSelector selects the nodes that can be asked.
@@ -191,7 +193,7 @@ func askNodes(selector string, what ...string) report.Remedy {
 func asksNodes(r report.Remedy) bool { return r.Steps.Runs("kubectl", "noderes", "whatif") }
 
 func editsKubelet(r report.Remedy) bool {
-	_, ok := managers.ConfigEdit(r.Steps)
+	_, ok := nodefix.ConfigEdit(r.Steps)
 	return ok
 }
 
@@ -255,7 +257,7 @@ func canBeMadeOn(pod *corev1.Pod) bool {
 
 // makeOn makes a refused pod again on a node that would take it.
 func makeOn(pod *corev1.Pod, node string) report.Remedy {
-	steps, cautions := facts.CopyOn(pod, node)
+	steps, cautions := fix.CopyOn(pod, node)
 	return report.Remedy{Summary: fmt.Sprintf("Recreate the pod on %s.", node), Steps: steps, Cautions: cautions}
 }
 
@@ -318,13 +320,13 @@ func (a *admissionReplay) admittedByNow(n *nodeView) []report.Remedy {
 	}
 	r := report.Remedy{Summary: fmt.Sprintf("Recreate the pod. Node %s would admit it now.", n.Name), Effect: replayedEffect}
 	if facts.IsStatic(a.object.Object) {
-		r.Summary = fmt.Sprintf("Node %s would admit the pod now. %s", n.Name, facts.MoveManifest(a.object.Object))
+		r.Summary = fmt.Sprintf("Node %s would admit the pod now. %s", n.Name, fix.MoveManifest(a.object.Object))
 	} else if !a.object.Replaced() && metav1.GetControllerOfNoCopy(a.object.Object) != nil {
 		return nil
 	} else if owner := metav1.GetControllerOf(a.object.Object); owner != nil {
 		r.Summary = fmt.Sprintf("Node %s would admit the pod now, and its %s creates a replacement.", n.Name, owner.Kind)
 	} else {
-		r = a.object.Remake(r.Summary)
+		r = fix.Remake(a.object, r.Summary)
 		r.Effect, r.Check = replayedEffect, a.admitted()
 	}
 	return []report.Remedy{r}

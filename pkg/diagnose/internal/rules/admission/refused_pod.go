@@ -12,8 +12,10 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc/node"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -332,8 +334,8 @@ func (c *podView) unexplained(now string) report.Finding {
 	f.Reason, f.Key = rejectionIdentity(s)
 	f.Headline = s.Reason
 	f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(cause(c.refusedWords())))}
-	f.Remedies = []report.Remedy{{Summary: "Fix the error in the kubelet's message, then recreate the pod. The kubelet's log has details.", Steps: c.ReadKubeletLog()}}
-	if cause, known := c.Recognize(s.Reason+": "+c.refusedWords(), facts.AdmissionErrors); known {
+	f.Remedies = []report.Remedy{{Summary: "Fix the error in the kubelet's message, then recreate the pod. The kubelet's log has details.", Steps: nodefix.ReadKubeletLog(c.Pod.Node)}}
+	if cause, known := diagnosis.Recognize(c.Pod.Node, s.Reason+": "+c.refusedWords(), facts.AdmissionErrors); known {
 		f.Summary = fmt.Sprintf("The kubelet on %s rejected the pod: %s (%s).", c.Node.Name, cause.Headline, s.Reason)
 		cause.Describe(&f)
 		if anew := c.afresh(); cause.Remedy.Summary == "" {

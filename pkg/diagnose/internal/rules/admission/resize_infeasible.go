@@ -14,6 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/alloc"
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -206,12 +207,12 @@ func (c *podView) recreates(remedies []report.Remedy, changes resizeChanges) {
 	}
 	requests, limits := changes.wanted()
 	if metav1.GetControllerOf(c.Object) == nil {
-		r := c.Remake(remedies[i].Summary)
+		r := fix.Remake(c.Pod, remedies[i].Summary)
 		r.Effect = remedies[i].Effect
 		remedies[i] = r
 		return
 	}
-	r := c.Change(name, remedies[i].Summary, requests, limits)
+	r := fix.Change(c.Pod, name, remedies[i].Summary, requests, limits)
 	r.Effect = remedies[i].Effect
 	remedies[i] = r
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/alloc"
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -199,7 +200,7 @@ func (c *podView) lagging() []lagFile {
 			if _, ok := want.Accepts(has); err != nil || ok || len(want.Accept) == 0 {
 				continue
 			}
-			out = append(out, lagFile{group: g, who: who, container: container, file: want.File, has: has, wants: facts.Alternatives(want.Accept), arithmetic: want.Accept[0].Arithmetic})
+			out = append(out, lagFile{group: g, who: who, container: container, file: want.File, has: has, wants: diagnosis.Alternatives(want.Accept), arithmetic: want.Accept[0].Arithmetic})
 		}
 	}
 	view := cgroup.Allocated

@@ -13,6 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -161,7 +162,7 @@ func (n *nodeView) wouldRefuse(r readmit, supposed string) report.Finding {
 		f.Because = append(f.Because, n.ConfigEvidence("cpuManagerPolicyOptions[full-pcpus-only]", n.Config.CPUManagerPolicyOptions["full-pcpus-only"],
 			fmt.Sprintf("kubelet 1.%d checks for free whole cores even if the container already has its CPUs", n.Rules.Minor)))
 	}
-	f.Remedies = []report.Remedy{n.Drain("Drain the node or move the pod before the kubelet restarts.", "")}
+	f.Remedies = []report.Remedy{nodefix.Drain(n.Node, "Drain the node or move the pod before the kubelet restarts.", "")}
 	return f
 }
 

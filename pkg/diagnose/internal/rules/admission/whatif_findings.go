@@ -10,7 +10,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/alloc/node"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -259,7 +259,7 @@ func (q *whatIf) noStart(err error) report.Finding {
 	f := report.NewFinding(report.WouldBeRefusedNow, report.Likely, q.subject(),
 		fmt.Sprintf("The kubelet on %s would not start, so the pod would stay Pending: %s.", q.now.Name, strings.TrimSuffix(check.Clip(startText(err)), ".")),
 		report.Evidence{Source: q.source, Field: "spec.containers[].resources.requests", Value: requestsText(q.pod), Means: string(q.pod.Status.QOSClass)})
-	f.Reason = managers.KubeletWouldNotStart
+	f.Reason = nodefix.KubeletWouldNotStart
 	if len(q.set) == 0 {
 		f.Because = append(f.Because, q.now.FileEvidence(facts.CPUStatePath, "replayed start", "fails", check.Clip(startText(err))))
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -66,7 +67,7 @@ func noteNodeRestart(c *facts.Pod, f *report.Finding) {
 		f.Reason, f.Role, f.State, f.Headline = "NodeRestarted", report.RolePast, "restarted", "terminated when its node or the container runtime restarted"
 		f.Cap(report.Likely)
 		f.Figures = []report.Figure{{Name: "time", Text: c.Clocks([]time.Time{end.FinishedAt.Time})}}
-		f.Remedies = []report.Remedy{{Summary: "If the restart was not planned, read the end of the previous boot's kernel log.", Steps: c.LastBoot()}}
+		f.Remedies = []report.Remedy{{Summary: "If the restart was not planned, read the end of the previous boot's kernel log.", Steps: nodefix.LastBoot(c.Node)}}
 		for _, e := range c.EventsOf(c.IsNodeEvent, "Rebooted") {
 			if facts.LastSeen(e).Sub(end.FinishedAt.Time).Abs() < 5*time.Minute {
 				f.Headline, f.Because = "terminated when its node rebooted", append(f.Because, facts.EventEvidence(e, "at that time"))

@@ -6,6 +6,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/cgroup/eviction"
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/inuse"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/nodepressure"
@@ -64,7 +65,7 @@ func podUsage(c *facts.Pod, findings []report.Finding) []report.Finding {
 	figures, because := inuse.OfPod(c, c.Only)
 	if addUsage(f, figures, because) && Unchecked(*f) && c.PodReady() && len(c.FailedContainers()) == 0 {
 		f.Severity, f.Remedies = report.Info, nil
-		if h, ok := inuse.HintOf(c, c.Only); ok {
+		if h, ok := diagnosis.HintOf(c, c.Only); ok {
 			h.Describe(f)
 		}
 	}
@@ -84,7 +85,7 @@ func nodeUsage(n *facts.Node, findings []report.Finding) []report.Finding {
 	figures, because := inuse.OfNode(n)
 	if _, ready, _ := n.Ready(); addUsage(f, figures, because) && ready && f.Code != report.NodeHealthy {
 		f.Severity, f.Remedies = report.Info, nil
-		if h, ok := inuse.HintOfNode(n); ok {
+		if h, ok := diagnosis.HintOfNode(n); ok {
 			h.Describe(f)
 		}
 	}

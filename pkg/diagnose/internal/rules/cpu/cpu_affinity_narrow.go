@@ -11,6 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/procs"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -58,7 +59,7 @@ func cpuAffinityNarrow(c *Pod) []report.Finding {
 		f.Remedies = []report.Remedy{{
 			Summary: fmt.Sprintf("Remove CPUAffinity from %s and restart that unit. Then recreate the pod.", unit),
 			Effect:  "The setting is in the unit, a drop-in or /etc/systemd/system.conf.",
-			Steps:   c.Shell(change.Reads, "systemctl show -p CPUAffinity "+change.Quote(unit)),
+			Steps:   nodefix.Shell(c.Pod.Node, change.Reads, "systemctl show -p CPUAffinity "+change.Quote(unit)),
 		}}
 		out = append(out, f)
 	}

@@ -9,9 +9,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/alloc"
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/inuse"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -24,7 +26,7 @@ func init() {
 // with every value that spec, allocated and actuated resources could have
 // produced, exact or rounded, by either weight formula.
 func cpuFilesDifferFromSpec(c *Pod) []report.Finding {
-	out := c.FilesDiffer(report.CPUFilesDifferFromSpec, "cpu.max", "cpu.weight")
+	out := diagnosis.FilesDiffer(c.Pod, report.CPUFilesDifferFromSpec, "cpu.max", "cpu.weight")
 	for i := range out {
 		if f := &out[i]; strings.Contains(f.Because[0].Source, "/cpu.max") && c.leastForNone(f.Subject.Container) {
 			f.Headline, f.Remedies = leastForNoneHeadline, []report.Remedy{otherRuntime}
@@ -99,7 +101,7 @@ func (c *Pod) limitsNotEnforced() []report.Finding {
 		switch quota, period := float64(m.Max.Quota), float64(m.Max.Period); {
 		case m.Max.Max && own == 0 && (c.ConfigErr != nil || c.Config.CPUCFSQuota):
 			f.Headline = fmt.Sprintf("limits.cpu: %s is not enforced: the cgroup has no CFS quota", limit)
-			f.Remedies = []report.Remedy{{Summary: "Check whether the kubelet runs with cpuCFSQuota: false. Some distributions set it automatically and log that.", Steps: c.ReadKubeletLog()}}
+			f.Remedies = []report.Remedy{{Summary: "Check whether the kubelet runs with cpuCFSQuota: false. Some distributions set it automatically and log that.", Steps: nodefix.ReadKubeletLog(c.Pod.Node)}}
 		case !m.Max.Max && math.Abs(quota-limit.AsApproximateFloat64()*period) > max(rounding, period/100):
 			f.Headline = fmt.Sprintf("the CFS quota is %s, but limits.cpu is %s", check.Cores(quota/period), limit)
 			f.Arithmetic = fmt.Sprintf("%d µs / %d µs = %s", m.Max.Quota, m.Max.Period, check.Cores(quota/period))
@@ -118,5 +120,5 @@ func (c *Pod) limitsNotEnforced() []report.Finding {
 
 // nodeCPUFilesDiffer compares the files of kubepods with what capacity less reservation makes the kubelet write.
 func nodeCPUFilesDiffer(n *Node) []report.Finding {
-	return n.KubepodsDiffer(report.CPUFilesDifferFromSpec, "cpu.max", "cpu.weight")
+	return diagnosis.KubepodsDiffer(n.Node, report.CPUFilesDifferFromSpec, "cpu.max", "cpu.weight")
 }

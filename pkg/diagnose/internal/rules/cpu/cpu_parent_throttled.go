@@ -11,6 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/cpulimit"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -72,7 +73,7 @@ func (c *Pod) parentRemedies(m Measurement) []report.Remedy {
 	if l := m.Level; l.Kind != cgroup.Pod {
 		return []report.Remedy{{
 			Summary: "Find what set a CPU quota on " + l.Name + ". The kubelet sets none above a pod.",
-			Steps:   c.Shell(change.Reads, "systemctl show -p CPUQuotaPerSecUSec -p DropInPaths "+path.Base(l.Group.Path)),
+			Steps:   nodefix.Shell(c.Pod.Node, change.Reads, "systemctl show -p CPUQuotaPerSecUSec -p DropInPaths "+path.Base(l.Group.Path)),
 		}}
 	}
 	r := report.Remedy{

@@ -9,6 +9,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/nodepressure"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/cpulimit"
 	"github.com/noderes/kubectl-noderes/pkg/kubeletstats"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -77,7 +78,7 @@ func (c *Pod) pressureFinding(k facts.Container, waited, used float64) report.Fi
 	}
 	if wanted > k.Resources.Requests.Cpu().AsApproximateFloat64() {
 		request := corev1.ResourceList{corev1.ResourceCPU: cpulimit.Quantity(wanted)}
-		f.Remedies = append(f.Remedies, c.Change(k.Name, "Raise requests.cpu: under contention, CPU time is shared in proportion to it.", request, nil))
+		f.Remedies = append(f.Remedies, fix.Change(c.Pod, k.Name, "Raise requests.cpu: under contention, CPU time is shared in proportion to it.", request, nil))
 	} else {
 		f.Remedies = append(f.Remedies, report.Remedy{Summary: "See which pods use the node's CPUs.", Steps: change.Plugin("top", "pods", "--node", c.Node.Name)})
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/cpulimit"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -71,7 +72,7 @@ func (c *Pod) liftQuota(f *report.Finding) {
 		f.Remedies = []report.Remedy{{Summary: "Enable the kubelet's feature gate " + noQuotaGate + ", then recreate the pod.",
 			Steps: change.KubeletConfig(c.Node.Name, change.Field(true, "featureGates", noQuotaGate))}}
 	default:
-		recreate := c.Restart("Recreate the pod. The kubelet then sets no quota on exclusive CPUs.")
+		recreate := fix.Restart(c.Pod, "Recreate the pod. The kubelet then sets no quota on exclusive CPUs.")
 		recreate.Effect = "Since 1.33, exclusive CPUs get no quota unless the feature gate DisableCPUQuotaWithExclusiveCPUs is off, which is possible up to 1.36."
 		f.Remedies = []report.Remedy{recreate}
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/alloc"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/cpulimit"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -39,9 +40,9 @@ func (c *Pod) settle(k Container, f *report.Finding) {
 	var r report.Remedy
 	if guaranteed {
 		advice = fmt.Sprintf("If this is its peak load and it has no bursts, set requests.cpu and limits.cpu to %s.", &want)
-		r = c.Change(k.Name, advice, amounts, amounts)
+		r = fix.Change(c.Pod, k.Name, advice, amounts, amounts)
 	} else {
-		r = c.Change(k.Name, advice, amounts, nil)
+		r = fix.Change(c.Pod, k.Name, advice, amounts, nil)
 	}
 	r.Effect = fmt.Sprintf("%g × %s, the larger of the averages in the sample and since the start. Keep the present values if the load is higher at other times.", factor, check.Cores(peak))
 	f.Reason, f.Remedies = cputime.RequestDiffersFromUsage, append([]report.Remedy{r}, f.Remedies...)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/cpulimit"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -371,7 +372,7 @@ func (c *Pod) moreWeight(w Contention) report.Remedy {
 		r.Summary += " No value is suggested, because its usage was not read."
 	} else if w.wants() > request.AsApproximateFloat64() {
 		want := cpulimit.Quantity(c.generousRequest(w))
-		r = c.Change(w.Name, fmt.Sprintf("Raise requests.cpu to %s. Busy CPUs are shared in proportion to requests.", &want), corev1.ResourceList{corev1.ResourceCPU: want}, nil)
+		r = fix.Change(c.Pod, w.Name, fmt.Sprintf("Raise requests.cpu to %s. Busy CPUs are shared in proportion to requests.", &want), corev1.ResourceList{corev1.ResourceCPU: want}, nil)
 	}
 	r.Effect = "The scheduler does not overcommit requests, so a request is available under contention."
 	r.Warn(report.CautionSideEffect, "Other pods get less CPU time while the node is busy.")

@@ -5,6 +5,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -52,7 +53,7 @@ func cpuWeightFormulasDiffer(c *Pod) []report.Finding {
 	f := report.NewFinding(report.CPUWeightFormulasDiffer, report.Proven, c.Subject(""),
 		fmt.Sprintf("Containers of this pod got their cpu.weight by different formulas (%s linear, %s quadratic): under contention their shares are not proportional to their requests.",
 			seen[linear], seen[quadratic]), because...)
-	recreate := c.Restart("Recreate the pod, so that one runtime version creates all of its containers.")
+	recreate := fix.Restart(c.Pod, "Recreate the pod, so that one runtime version creates all of its containers.")
 	recreate.Effect = "All weights then follow one formula."
 	f.Remedies = []report.Remedy{recreate}
 	return []report.Finding{f}

@@ -12,7 +12,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/exits"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/cpulimit"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -181,7 +183,7 @@ func (n *Node) shortOfCPU(t nodeTime, subject report.Subject, waits facts.Answer
 func (n *Node) interruptRemedy() report.Remedy {
 	return report.Remedy{
 		Summary: "Find the source of the interrupts, usually the NIC. Spread them over the CPUs (irqbalance, more queues, RPS), and look for a pod with a high packet rate.",
-		Steps:   n.Shell(change.Reads, "grep -E 'CPU|NET_RX|NET_TX|BLOCK|TIMER' /proc/softirqs"),
+		Steps:   nodefix.Shell(n.Node, change.Reads, "grep -E 'CPU|NET_RX|NET_TX|BLOCK|TIMER' /proc/softirqs"),
 	}
 }
 
@@ -209,20 +211,20 @@ func (n *Node) lessOf(most taker) report.Remedy {
 		busiest := most.pod.Spec.Containers[0]
 		if len(most.pod.Spec.Containers) == 1 && most.cpus > busiest.Resources.Requests.Cpu().AsApproximateFloat64() {
 			amount := corev1.ResourceList{corev1.ResourceCPU: cpulimit.Quantity(most.cpus)}
-			r := p.Change(busiest.Name, fmt.Sprintf("Raise requests.cpu of %s to its usage, so that the scheduler accounts for it, or set a limit.", strings.TrimPrefix(most.name, "pod ")), amount, nil)
+			r := fix.Change(p.Pod, busiest.Name, fmt.Sprintf("Raise requests.cpu of %s to its usage, so that the scheduler accounts for it, or set a limit.", strings.TrimPrefix(most.name, "pod ")), amount, nil)
 			return r
 		}
 		return report.Remedy{Summary: fmt.Sprintf("Set a CPU limit on %s, or move it to a dedicated node.", strings.TrimPrefix(most.name, "pod "))}
 	case ofKubelet.MatchString(most.unit):
 		return report.Remedy{
 			Summary: fmt.Sprintf("Check the log of %s. Frequent exec probes and restarting containers are common causes of its CPU usage.", most.unit),
-			Steps:   n.Shell(change.Reads, "journalctl -u "+change.Quote(most.unit)+" -n 100 --no-pager"),
+			Steps:   nodefix.Shell(n.Node, change.Reads, "journalctl -u "+change.Quote(most.unit)+" -n 100 --no-pager"),
 		}
 	case most.unit != "":
 		return report.Remedy{
 			Summary: fmt.Sprintf("Check why %s uses so much CPU.", most.unit),
-			Steps:   n.Shell(change.Reads, "systemctl status "+change.Quote(most.unit)+" --no-pager"),
+			Steps:   nodefix.Shell(n.Node, change.Reads, "systemctl status "+change.Quote(most.unit)+" --no-pager"),
 		}
 	}
-	return report.Remedy{Summary: "Find the top processes on the node. Limit or move them, or add CPUs.", Steps: n.Shell(change.Reads, "top -b -n 1 | head -20")}
+	return report.Remedy{Summary: "Find the top processes on the node. Limit or move them, or add CPUs.", Steps: nodefix.Shell(n.Node, change.Reads, "top -b -n 1 | head -20")}
 }

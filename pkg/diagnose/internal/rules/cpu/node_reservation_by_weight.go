@@ -9,6 +9,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -89,8 +90,8 @@ func (n *Node) underReserved(f *report.Finding, pods, system uint64) {
 	}
 	f.Remedies = []report.Remedy{{
 		Summary: fmt.Sprintf("Set the CPU weight of system.slice to %d, which enforces the reservation.", needs),
-		Steps: n.Shell(change.Modifies, fmt.Sprintf("systemctl set-property system.slice CPUWeight=%d", needs)).
-			UndoneBy(n.Shell(change.Modifies, fmt.Sprintf("systemctl set-property system.slice CPUWeight=%d", system))),
+		Steps: nodefix.Shell(n.Node, change.Modifies, fmt.Sprintf("systemctl set-property system.slice CPUWeight=%d", needs)).
+			UndoneBy(nodefix.Shell(n.Node, change.Modifies, fmt.Sprintf("systemctl set-property system.slice CPUWeight=%d", system))),
 		Cautions: report.Warn(report.CautionNote, "Kernel threads are outside the slice and keep their small weight; reserve whole CPUs (reservedSystemCPUs with the static policy) if they starve."),
 	}}
 }

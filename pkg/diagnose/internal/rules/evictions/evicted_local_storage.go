@@ -12,6 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/nodepressure"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -48,7 +49,7 @@ func evictedLocalStorage(c *facts.Pod) []report.Finding {
 		if t.Volume == "" {
 			headline, remedy.Summary = "an emptyDir volume exceeded its sizeLimit", "Raise the sizeLimit of the busiest emptyDir volume, write less to it, or use a PersistentVolumeClaim."
 		} else if size, ok := twice(limit); ok {
-			remedy = c.ChangeVolume(t.Volume, fmt.Sprintf("Raise sizeLimit to %s. Demand above the current limit is unknown, so check usage afterwards.", size.String()), size)
+			remedy = fix.ChangeVolume(c, t.Volume, fmt.Sprintf("Raise sizeLimit to %s. Demand above the current limit is unknown, so check usage afterwards.", size.String()), size)
 			if all := resourcehelper.PodLimits(c.Object, resourcehelper.PodResourcesOptions{})[corev1.ResourceEphemeralStorage]; !all.IsZero() && all.Cmp(size) <= 0 {
 				remedy.Summary += fmt.Sprintf(" Also raise limits.ephemeral-storage (%s), which includes the volume.", all.String())
 			}
@@ -114,7 +115,7 @@ func moreStorage(c *facts.Pod, container, limit, otherwise string) report.Remedy
 	if !ok || container == "" {
 		return report.Remedy{Summary: otherwise}
 	}
-	return c.Change(container, fmt.Sprintf("Raise limits.ephemeral-storage to %s. Demand above the current limit is unknown, so check usage afterwards.", size.String()), nil, corev1.ResourceList{corev1.ResourceEphemeralStorage: size})
+	return fix.Change(c, container, fmt.Sprintf("Raise limits.ephemeral-storage to %s. Demand above the current limit is unknown, so check usage afterwards.", size.String()), nil, corev1.ResourceList{corev1.ResourceEphemeralStorage: size})
 }
 
 // asLimit is a limit of the kubelet's message as people write it: the kubelet adds up the

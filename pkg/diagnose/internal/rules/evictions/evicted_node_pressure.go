@@ -9,15 +9,16 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
-
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc"
 	"github.com/noderes/kubectl-noderes/pkg/cgroup/eviction"
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/nodepressure"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -98,7 +99,7 @@ func evictedFinding(c *facts.Pod, t nodepressure.Eviction) report.Finding {
 		f.Figures = append(f.Figures, report.Figure{Name: "note", Text: "the pressure cleared at " + c.Clocks([]time.Time{since})})
 		f.Remedies = []report.Remedy{{Summary: "Delete this pod and recreate it, unless its controller already has. The node accepts pods again; if the pressure returns, check what fills the node.", Steps: change.Delete(change.Pod(c.Object.Namespace, c.Object.Name))}}
 		if metav1.GetControllerOfNoCopy(c.Object) == nil { // deleting it would lose its spec
-			f.Remedies[0] = c.Remake("Recreate this pod: the node accepts pods again. If the pressure returns, check what fills the node.")
+			f.Remedies[0] = fix.Remake(c, "Recreate this pod: the node accepts pods again. If the pressure returns, check what fills the node.")
 		}
 	}
 	if _, still := nodepressure.Condition(c.Node, nodepressure.SignalMemory); still && t.Resource == string(corev1.ResourceMemory) && signal != nodepressure.SignalAllocatable {
@@ -109,13 +110,13 @@ func evictedFinding(c *facts.Pod, t nodepressure.Eviction) report.Finding {
 	if lower, because, ok := strictThreshold(c.Node, nodepressure.FiredBy(c.Node, t).Signals...); ok {
 		f.Remedies, f.Because = []report.Remedy{lower, {Summary: f.Remedies[0].Summary}}, append(f.Because, because)
 	}
-	if own, ok := t.OwnDoing(); ok {
+	if own, ok := ownDoing(t); ok {
 		f.Remedies = []report.Remedy{own}
 	}
 	if more, ok := requestUse(c, t); ok && (!t.Disk() || t.Filled() || t.Threshold == "" && wroteMuch(c, t)) {
 		f.Remedies = append([]report.Remedy{more}, f.Remedies...)
 	}
-	c.CountOtherFailures(&f)
+	diagnosis.CountOtherFailures(c, &f)
 	return f
 }
 
@@ -215,11 +216,11 @@ func requestUse(c *facts.Pod, t nodepressure.Eviction) (report.Remedy, bool) {
 	name := corev1.ResourceName(t.Resource)
 	k, ok := t.Largest()
 	if used, err := resource.ParseQuantity(k.Usage); ok && k.Pod && err == nil && name == corev1.ResourceMemory && c.Object.Spec.Resources != nil {
-		want := *resource.NewQuantity((min(used.Value(), 1<<60)+facts.WholeSteps-1)&^(facts.WholeSteps-1), resource.BinarySI)
+		want := *resource.NewQuantity((min(used.Value(), 1<<60)+fix.WholeSteps-1)&^(fix.WholeSteps-1), resource.BinarySI)
 		if limit := c.Object.Spec.Resources.Limits.Memory(); !limit.IsZero() && want.Cmp(*limit) > 0 {
 			want = *limit
 		}
-		return c.ChangePod("Raise requests.memory to the pod's usage. Pods below their request are evicted last.", corev1.ResourceList{name: want}, nil), want.Cmp(*c.Object.Spec.Resources.Requests.Memory()) > 0
+		return fix.ChangePod(c, "Raise requests.memory to the pod's usage. Pods below their request are evicted last.", corev1.ResourceList{name: want}, nil), want.Cmp(*c.Object.Spec.Resources.Requests.Memory()) > 0
 	}
 	if !ok || k.Pod || name != corev1.ResourceMemory && name != corev1.ResourceEphemeralStorage {
 		return report.Remedy{}, false
@@ -273,17 +274,17 @@ func requestOf(c *facts.Pod, container string, name corev1.ResourceName, bytes i
 		if k.Name != container || bytes <= 0 || bytes > 1<<60 {
 			continue
 		}
-		want := *resource.NewQuantity((bytes+facts.WholeSteps-1)&^(facts.WholeSteps-1), resource.BinarySI)
+		want := *resource.NewQuantity((bytes+fix.WholeSteps-1)&^(fix.WholeSteps-1), resource.BinarySI)
 		if limit, ok := k.Resources.Limits[name]; ok && want.Cmp(limit) > 0 {
 			want = limit
-			if bytes > limit.Value()+facts.WholeSteps {
+			if bytes > limit.Value()+fix.WholeSteps {
 				why += " This container's limit caps the request, so request the rest on the other containers."
 			}
 		}
 		if has := k.Resources.Requests[name]; want.Cmp(has) <= 0 {
 			return report.Remedy{}, false
 		}
-		return c.Change(container, why, corev1.ResourceList{name: want}, nil), true
+		return fix.Change(c, container, why, corev1.ResourceList{name: want}, nil), true
 	}
 	return report.Remedy{}, false
 }
@@ -336,3 +337,18 @@ func newBarePod(n *facts.Node, pod *corev1.Pod) *facts.Pod {
 // evictionGrace is how long after its event an eviction may still be under way:
 // the kubelet waits that long for the pod to be gone (podCleanupTimeout).
 const evictionGrace = 30 * time.Second
+
+// ownDoing is what to do about a pod that held most of what was missing of a resource that nobody can ask for.
+func ownDoing(t nodepressure.Eviction) (report.Remedy, bool) {
+	k, ok := t.Largest()
+	if !ok || !t.Filled() {
+		return report.Remedy{}, false
+	}
+	switch t.Resource {
+	case "pids":
+		return report.Remedy{Summary: fmt.Sprintf("Find what starts so many processes or threads in %s. Set podPidsLimit in the kubelet configuration so that one pod cannot use all PIDs.", k.Name)}, true
+	case "inodes":
+		return report.Remedy{Summary: fmt.Sprintf("Make %s create fewer files on the node's disk, delete old files, or move them to a dedicated volume.", k.Name)}, true
+	}
+	return report.Remedy{}, false
+}

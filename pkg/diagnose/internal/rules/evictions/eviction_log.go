@@ -8,6 +8,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/nodepressure"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -52,7 +53,7 @@ func tellRound(n *facts.Node, f *report.Finding, r loggedRound) {
 	}
 	f.Figures = append(f.Figures, report.Figure{Name: "note", Text: "no evictable pods remain"})
 	if r.Disk() {
-		f.Remedies = []report.Remedy{{Summary: "Check what fills the node's disk outside the pods, then free space or enlarge the disk.", Steps: n.Shell(change.Reads, "df -h --output=target,avail,pcent,ipcent")}}
+		f.Remedies = []report.Remedy{{Summary: "Check what fills the node's disk outside the pods, then free space or enlarge the disk.", Steps: nodefix.Shell(n, change.Reads, "df -h --output=target,avail,pcent,ipcent")}}
 	}
 }
 

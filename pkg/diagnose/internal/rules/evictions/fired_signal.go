@@ -9,6 +9,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/nodepressure"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -73,10 +74,10 @@ func imageDiskRemedy(n *facts.Node) report.Remedy {
 	stats, _ := n.Stats()
 	if disks, _ := eviction.DisksOf(stats); disks == eviction.ImageDisk {
 		return report.Remedy{Summary: "Enlarge the image filesystem, or run fewer or smaller images. The kubelet already deleted unused images. List them by size:",
-			Steps: n.Shell(change.Reads, "crictl images")}
+			Steps: nodefix.Shell(n, change.Reads, "crictl images")}
 	}
 	return report.Remedy{Summary: "Enlarge the image filesystem, or move what containers write to volumes. It holds images and writable layers. List the layers' sizes:",
-		Steps: n.Shell(change.Reads, "crictl stats")}
+		Steps: nodefix.Shell(n, change.Reads, "crictl stats")}
 }
 
 // reservationRemedy is for a node that had memory to spare when its pods reached the allocatable.

@@ -12,6 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/nodepressure"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/kubeletstats"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -30,7 +31,7 @@ func diskRemedy(n *facts.Node, inodes bool) report.Remedy {
 	if images, ok := imagesShare(n); ok && !inodes {
 		return report.Remedy{
 			Summary: fmt.Sprintf("Delete unused images, or use larger node disks. Images use %s of this disk.", check.Bytes(images)),
-			Steps:   n.Shell(change.Modifies, "crictl rmi --prune").Irreversible("A deleted image has to be pulled again."),
+			Steps:   nodefix.Shell(n, change.Modifies, "crictl rmi --prune").Irreversible("A deleted image has to be pulled again."),
 		}
 	}
 	if tool := containerTool(n); tool != "" && !inodes && (!ok || besidePods(n).bytes > used) {
@@ -43,7 +44,7 @@ func diskRemedy(n *facts.Node, inodes bool) report.Remedy {
 		}
 		return report.Remedy{
 			Summary: fmt.Sprintf("Check files on the host: at least %s of the node's disk usage is %s%s List the largest directories:", check.Bytes(b.bytes), where, onNodeDisk(b.claims)),
-			Steps:   n.Shell(change.Reads, "du -xkd 4 / | sort -n | tail -20"),
+			Steps:   nodefix.Shell(n, change.Reads, "du -xkd 4 / | sort -n | tail -20"),
 		}
 	}
 	if most, withImages := filesBesidePods(n); inodes && most {
@@ -53,7 +54,7 @@ func diskRemedy(n *facts.Node, inodes bool) report.Remedy {
 		}
 		return report.Remedy{
 			Summary: fmt.Sprintf("Find what creates so many files: most are outside pods%s. List the directories with the most files:", where),
-			Steps:   n.Shell(change.Reads, "du --inodes -xd 4 / | sort -n | tail -20"),
+			Steps:   nodefix.Shell(n, change.Reads, "du --inodes -xd 4 / | sort -n | tail -20"),
 		}
 	}
 	if ok && !inodes {
@@ -311,10 +312,10 @@ func onNodeDisk(claims []string) string {
 // diskUse lists the directories of the node that hold the most bytes or inodes.
 func diskUse(n *facts.Node, inodes bool) change.Steps {
 	if inodes {
-		return n.Shell(change.Reads, "du --inodes -xd 4 / | sort -n | tail -20")
+		return nodefix.Shell(n, change.Reads, "du --inodes -xd 4 / | sort -n | tail -20")
 	}
-	return n.Shell(change.Reads, "du -xkd 4 / | sort -n | tail -20")
+	return nodefix.Shell(n, change.Reads, "du -xkd 4 / | sort -n | tail -20")
 }
 
 // diskSpace shows the free bytes and inodes of the node's file systems.
-func diskSpace(n *facts.Node) change.Steps { return n.Shell(change.Reads, "df -h", "df -i") }
+func diskSpace(n *facts.Node) change.Steps { return nodefix.Shell(n, change.Reads, "df -h", "df -i") }

@@ -8,6 +8,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/nodepressure"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -54,7 +55,7 @@ func memoryBesidePods(n *facts.Node) (besideUse, bool) {
 			evidence: report.Evidence{Source: nodepressure.StatsSource, Field: "node.memory.rssBytes", Value: fmt.Sprint(*m.RSS), Means: "process memory; active page cache also counts as used, although the kernel can reclaim it"},
 			remedy: report.Remedy{
 				Summary: "Drop the node's page cache; no pod causes the pressure. If that frees little, the kernel holds the memory: reboot the node and update its kernel.",
-				Steps:   n.Shell(change.Modifies, "sysctl -w vm.drop_caches=3").Transient(),
+				Steps:   nodefix.Shell(n, change.Modifies, "sysctl -w vm.drop_caches=3").Transient(),
 				Effect:  "Reads are slower until the cache fills again.",
 			},
 		}, true
@@ -64,7 +65,7 @@ func memoryBesidePods(n *facts.Node) (besideUse, bool) {
 		evidence: report.Evidence{Source: nodepressure.StatsSource, Field: "pods[*].memory.workingSetBytes", Value: fmt.Sprint(pods), Means: "total of all pods"},
 		remedy: report.Remedy{
 			Summary: "Check the node's system services, which use more memory than its pods. List the largest processes:",
-			Steps:   n.Shell(change.Reads, "ps -eo rss,pid,comm --sort -rss | head"),
+			Steps:   nodefix.Shell(n, change.Reads, "ps -eo rss,pid,comm --sort -rss | head"),
 		},
 	}, true
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/cgroup/eviction"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/nodepressure"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -105,7 +106,7 @@ func over(n *facts.Node, f *report.Finding, newest nodepressure.Eviction, undate
 		}
 	}
 	last := slices.MaxFunc(signs, time.Time.Compare)
-	if n.Age(f, last); f.Past && len(nodepressure.Reported(n)) > 0 {
+	if diagnosis.MarkAge(n, f, last); f.Past && len(nodepressure.Reported(n)) > 0 {
 		f.Severity = report.Info
 	}
 }

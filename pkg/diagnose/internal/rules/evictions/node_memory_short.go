@@ -9,6 +9,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/nodepressure"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -37,7 +38,7 @@ func nodeMemoryShort(n *facts.Node) []report.Finding {
 	settings, _ := n.KubeletSettings()
 	f.Remedies = []report.Remedy{{
 		Summary: "Stop or move the largest memory consumer, and set a limit on it.",
-		Steps:   n.TopMemory(),
+		Steps:   nodefix.TopMemory(n),
 	}, {
 		Summary: fmt.Sprintf("Set evictionHard memory.available to 5%% so that the kubelet evicts earlier (%s).", settings),
 		Effect:  "Setting evictionHard replaces all defaults, so include the disk thresholds too.",

@@ -15,6 +15,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/nodepressure"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -64,13 +65,13 @@ func pressureUnranked(n *facts.Node) []report.Finding {
 				f.Headline = "false MemoryPressure: the kubelet logs negative available memory"
 				f.Summary = "The node reports MemoryPressure and evicts pods based on an impossible value for available memory. This is a kubelet bug, not a memory shortage."
 				f.Because = append(f.Because, e)
-				f.Remedies = []report.Remedy{{Summary: "Restart the kubelet. If the problem returns, upgrade the kubelet.", Steps: n.RestartKubelet()}}
+				f.Remedies = []report.Remedy{{Summary: "Restart the kubelet. If the problem returns, upgrade the kubelet.", Steps: nodefix.RestartKubelet(n)}}
 				break
 			}
 			f.Headline = "MemoryPressure: available memory crossed the kubelet's eviction threshold"
 			f.Remedies = []report.Remedy{{
 				Summary: "Stop or move pods that have no memory limit or are far above their request. If all pods are small, check the node's system services.",
-				Steps:   n.TopMemory(),
+				Steps:   nodefix.TopMemory(n),
 			}}
 			if most, ok := mostMemory(n); ok {
 				f.Figures = append(f.Figures, most)
@@ -144,7 +145,7 @@ func imagesStay(n *facts.Node) []report.Finding {
 	f.Reason, f.ShortFix = "ImageGCFailed", "restart the runtime"
 	f.State, f.Headline = "images stay", "the kubelet cannot delete unused images (ImageGCFailed)"
 	f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(last.Message))}
-	f.Remedies = []report.Remedy{facts.RestartsRuntimeAndKubelet(n)}
+	f.Remedies = []report.Remedy{nodefix.RestartsRuntimeAndKubelet(n)}
 	f.Remedies[0].Summary = "Restart the container runtime, then the kubelet. The kubelet gets image and disk stats from the runtime."
 	return []report.Finding{f}
 }

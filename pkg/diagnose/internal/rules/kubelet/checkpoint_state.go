@@ -8,6 +8,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -66,7 +67,7 @@ func (n *nodeView) cpuStateFinding(fault managers.StartFault) report.Finding {
 	}
 	f.Because = append(f.Because, n.managers.LogEvidence(fault.Message)...)
 	f.Because = append(f.Because, n.ReadyEvidence()...)
-	f.Remedies = n.managers.DrainAndDelete("/" + facts.CPUStatePath)
+	f.Remedies = nodefix.DrainAndDelete(n.managers, "/"+facts.CPUStatePath)
 	twice, _ := n.overlaps()
 	if whole, split := n.wholeReserved(); split && !n.Rules.GroupsByOwnSize && !twice.Intersection(reserved).IsEmpty() {
 		f.Headline = "a pod holds reserved CPUs, which stops the kubelet" + n.managers.When()
@@ -118,7 +119,7 @@ func (n *nodeView) memoryStateFinding(fault managers.StartFault) report.Finding 
 	f.Because[0].Means += "; the kubelet's message: " + fault.Message
 	f.Because = append(f.Because, n.managers.LogEvidence(fault.Message)...)
 	f.Because = append(f.Because, n.ReadyEvidence()...)
-	f.Remedies = n.managers.DrainAndDelete("/" + facts.MemoryStatePath)
+	f.Remedies = nodefix.DrainAndDelete(n.managers, "/"+facts.MemoryStatePath)
 	n.weakenState(&f, fault, false)
 	return f
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -28,7 +29,7 @@ func devicesUnhealthy(n *nodeView) []report.Finding {
 			n.APIEvidence("status.allocatable["+string(name)+"]", healthy.String(), "healthy devices"))
 		f.Key = string(name)
 		f.Headline = fmt.Sprintf("%d of %s %s not allocatable", all.Value()-healthy.Value(), all.String(), name)
-		f.Remedies = []report.Remedy{facts.SeeDevicePlugin(n.Name, n.Pods, name)}
+		f.Remedies = []report.Remedy{nodefix.SeeDevicePlugin(n.Name, n.Pods, name)}
 		out = append(out, f)
 	}
 	return out

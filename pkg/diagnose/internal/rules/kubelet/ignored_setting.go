@@ -7,6 +7,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -27,7 +28,7 @@ func ignoredSetting(n *nodeView) []report.Finding {
 		f.Reason, f.Key = "SettingIgnored", name
 		f.Headline = fmt.Sprintf("the kubelet ignores the unknown field %s", check.Cut(name, 30))
 		settings, arguments := n.KubeletSettings()
-		r := report.Remedy{Summary: fmt.Sprintf("Rename the field to %s in %s, then restart the kubelet.", m.Meant, settings), Steps: n.renameSetting(m.Field, m.Meant).Then(n.RestartKubelet())}
+		r := report.Remedy{Summary: fmt.Sprintf("Rename the field to %s in %s, then restart the kubelet.", m.Meant, settings), Steps: n.renameSetting(m.Field, m.Meant).Then(nodefix.RestartKubelet(n.Node))}
 		if m.Meant == "" {
 			r.Summary = fmt.Sprintf("Pass the setting as a kubelet flag (%s), then restart the kubelet. It has no configuration field.", arguments)
 		}

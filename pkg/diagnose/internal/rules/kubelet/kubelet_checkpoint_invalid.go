@@ -8,6 +8,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/alloc/checkpoint"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -55,7 +56,7 @@ func (n *nodeView) checkpointFinding(fault managers.CheckpointFault) report.Find
 	at, file, manager := fault.Path, "/"+fault.Path, fault.Manager
 	f := report.NewFinding(report.KubeletCheckpointInvalid, report.Proven, n.Subject(), "")
 	f.Reason, f.Key = fault.Reason, path.Base(file)
-	f.Remedies = n.managers.DrainAndDelete(file)
+	f.Remedies = nodefix.DrainAndDelete(n.managers, file)
 	switch fault.Reason {
 	case managers.CheckpointCorrupt:
 		f.Summary = fmt.Sprintf("The %s's checkpoint %s is corrupt (%v). The kubelet rejects it at its next start.", manager, file, fault.Err)
@@ -81,7 +82,7 @@ func (n *nodeView) checkpointFinding(fault managers.CheckpointFault) report.Find
 		f.Because = append(f.Because, n.managers.LogEvidence(reason)...)
 		f.Headline = fmt.Sprintf("%s changed from %s to %s", fault.Field, fault.Written, fault.Configured)
 		f.Figures = []report.Figure{report.FigureCause.Row(fmt.Sprintf("%s still records policy %s", path.Base(file), fault.Written))}
-		f.Remedies = n.managers.DeleteForPolicy(file)
+		f.Remedies = nodefix.DeleteForPolicy(n.managers, file)
 	case managers.CheckpointFormatUnsupported:
 		f.Summary = fmt.Sprintf("The %s's checkpoint %s has format %d (%s). Kubelet 1.%d cannot read it and will not start.", manager, file, fault.Version, fault.Format, n.Rules.Minor)
 		f.Because = append(f.Because, n.FileEvidence(at, "form", fmt.Sprint(fault.Version), notRestored(checkpoint.ErrCorrupt.Error(), manager, file)))

@@ -7,6 +7,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -37,7 +38,7 @@ func kubeletConfigInvalid(n *nodeView) []report.Finding {
 		f.Explains = []report.Code{report.KubeletCheckpointInvalid}
 		f.Headline = "the kubelet rejects " + cmp.Or(fault.Field, "its configuration") + n.managers.When()
 		f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(fault.Message))}
-		f.Remedies = n.managers.FaultRemedies(fault)
+		f.Remedies = nodefix.FaultRemedies(n.managers, fault)
 		out = append(out, f)
 	}
 	return out

@@ -12,6 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -146,7 +147,7 @@ func (n *nodeView) reservedFinding(r reservedPool, subject report.Subject, summa
 		Cautions: report.Warn(report.CautionPrecondition, "Drain the node, delete cpu_manager_state and restart the kubelet to apply this. If exclusive containers then take the whole pool, other pods "+
 			"get no cpuset and can run on all CPUs, including exclusive ones, and the kubelet's next start fails: default cpuset cannot be empty."),
 	}}
-	n.managers.CheckGone(&f.Remedies[0], func(after *managers.Node) bool {
+	nodefix.CheckGone(n.managers, &f.Remedies[0], func(after *managers.Node) bool {
 		_, shared := nodeOf(after.Node).reservedPool()
 		return !shared
 	})

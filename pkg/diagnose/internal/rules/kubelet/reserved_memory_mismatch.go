@@ -14,6 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -62,7 +63,7 @@ func reservedMemoryMismatch(n *nodeView) []report.Finding {
 	f.Because = append(f.Because, n.managers.LogEvidence(fault.Message)...)
 	f.Because = append(f.Because, n.ReadyEvidence()...)
 	f.Remedies = n.reservedMemoryRemedies(wrong)
-	n.managers.CheckStart(&f.Remedies[0], fault)
+	nodefix.CheckStart(n.managers, &f.Remedies[0], fault)
 	return []report.Finding{f}
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -57,7 +58,7 @@ func reservedSplitsCore(n *nodeView) []report.Finding {
 		Effect:   fmt.Sprintf("Allocatable would be %s, and all of it could be exclusive.", check.Plural(usable, "CPU")),
 		Cautions: report.Warn(report.CautionPrecondition, "Drain the node and delete cpu_manager_state first. The kubelet checks the reservation against the checkpoint at startup."),
 	}}
-	n.managers.CheckGone(&f.Remedies[0], func(after *managers.Node) bool { return len(reservedSplitsCore(nodeOf(after.Node))) == 0 })
+	nodefix.CheckGone(n.managers, &f.Remedies[0], func(after *managers.Node) bool { return len(reservedSplitsCore(nodeOf(after.Node))) == 0 })
 	return []report.Finding{f}
 }
 

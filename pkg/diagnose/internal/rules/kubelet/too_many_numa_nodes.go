@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -49,7 +50,7 @@ func tooManyNUMANodes(n *nodeView) []report.Finding {
 				Steps: change.KubeletConfig(n.Name, change.Field("none", "topologyManagerPolicy"))},
 		}
 		for i := range f.Remedies {
-			n.managers.CheckStart(&f.Remedies[i], fault)
+			nodefix.CheckStart(n.managers, &f.Remedies[i], fault)
 		}
 		out = append(out, f)
 	}

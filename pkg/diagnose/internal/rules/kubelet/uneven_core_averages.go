@@ -14,6 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -95,7 +96,7 @@ func unevenCoreAverages(n *nodeView) []report.Finding {
 func (n *nodeView) unevenRemedies(f *report.Finding, sizes map[int]cpuset.Set, largest int, averaged, lost bool) []report.Remedy {
 	var out []report.Remedy
 	if whole, split := n.wholeReserved(); split && averaged {
-		r := n.Drain(fmt.Sprintf("Reserve whole cores (reservedSystemCPUs: %q). Then drain the node, delete cpu_manager_state and restart the kubelet.", whole), "")
+		r := nodefix.Drain(n.Node, fmt.Sprintf("Reserve whole cores (reservedSystemCPUs: %q). Then drain the node, delete cpu_manager_state and restart the kubelet.", whole), "")
 		r.Steps = n.reserveCPUs(whole).Then(r.Steps)
 		r.Effect = "Pods can still get threads of cores that other pods partly hold, so request whole cores as well."
 		out = append(out, r)
@@ -117,7 +118,7 @@ func (n *nodeView) unevenRemedies(f *report.Finding, sizes map[int]cpuset.Set, l
 			Effect: "Existing assignments remain: a CPU stays assigned twice until one of its pods is recreated."})
 	}
 	if lost {
-		out = append(out, n.managers.DrainAndDelete("/"+facts.CPUStatePath)...)
+		out = append(out, nodefix.DrainAndDelete(n.managers, "/"+facts.CPUStatePath)...)
 	}
 	if len(out) == 0 {
 		out = append(out, report.Remedy{Summary: "Delete one of the pods that share the CPUs. Its replacement gets different CPUs."})

@@ -8,7 +8,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -48,9 +50,9 @@ func whyNotCreated(c *facts.Pod, w Wait) detail {
 		}
 		return own
 	}
-	cause, known := c.RuntimeCause(w.message)
+	cause, known := diagnosis.RuntimeCause(c, w.message)
 	if w.reason != "" && w.reason == c.Object.Status.Reason {
-		cause, known = c.Recognize(w.reason+": "+w.message, facts.AdmissionErrors)
+		cause, known = diagnosis.Recognize(c.Node, w.reason+": "+w.message, facts.AdmissionErrors)
 	}
 	switch {
 	case cause.Reason == "ServicesNotSynced" && c.NewerThanServer():
@@ -61,7 +63,7 @@ func whyNotCreated(c *facts.Pod, w Wait) detail {
 	case isOwn:
 		return own
 	}
-	return detail{remedy: report.Remedy{Summary: "Fix the error that the runtime reports, in the pod template or on the node. Its log has more.", Steps: c.ReadRuntimeLog()}}
+	return detail{remedy: report.Remedy{Summary: "Fix the error that the runtime reports, in the pod template or on the node. Its log has more.", Steps: nodefix.ReadRuntimeLog(c.Node)}}
 }
 
 // Messages of the kubelet about what a pod refers to.

@@ -6,6 +6,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -23,13 +24,13 @@ type detail struct {
 	remedy     report.Remedy
 }
 
-func detailOf(c facts.Cause) detail {
+func detailOf(c diagnosis.Cause) detail {
 	return detail{reason: c.Reason, key: c.Key, shortFix: c.ShortFix, headline: c.Headline, confidence: c.Confidence, remedy: c.Remedy}
 }
 
 // matched is the cause that a signature stands for.
 func matched(c *facts.Pod, m signatures.Match) detail {
-	d := detailOf(c.CauseOf(m))
+	d := detailOf(diagnosis.CauseOf(c.Node, m))
 	if step := steps[m.Step]; step != nil {
 		d.remedy.Steps = step(c)
 	}

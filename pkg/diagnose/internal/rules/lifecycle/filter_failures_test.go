@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -48,7 +49,7 @@ func TestParseFailures(t *testing.T) {
 func TestTablesNameKnownSteps(t *testing.T) {
 	b := bundletest.OOMPod(t)
 	c := facts.NewPod(facts.NewNode(b.Open(), b.Node, time.Time{}), b.Pod())
-	for _, table := range []*signatures.Table{schedulerMessages, claimErrors, volumeErrors, volumeTimeouts, genericVolumeErrors, imagePullErrors, deviceClaimErrors, facts.RuntimeErrors, facts.NetworkErrors} {
+	for _, table := range []*signatures.Table{schedulerMessages, claimErrors, volumeErrors, volumeTimeouts, genericVolumeErrors, imagePullErrors, deviceClaimErrors, diagnosis.RuntimeErrors, diagnosis.NetworkErrors} {
 		for _, s := range table.Signatures() {
 			if s.Step != "" && !matched(c, signatures.Match{Signature: s}).remedy.Steps.Runnable() {
 				t.Errorf("%s: no command for step %s", s.Reason, s.Step)

@@ -13,7 +13,9 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -74,7 +76,7 @@ func whyNotPulled(c *facts.Pod, w Wait, image string) detail {
 	message := withoutImage(w.message, image)
 	switch w.reason {
 	case pulling:
-		return detail{shortFix: "wait for the pull", headline: "its image is still being pulled", remedy: report.Remedy{Steps: c.ReadRuntimeLog(),
+		return detail{shortFix: "wait for the pull", headline: "its image is still being pulled", remedy: report.Remedy{Steps: nodefix.ReadRuntimeLog(c.Node),
 			Summary: "The image may be large, the registry slow, or another pull ahead of it: pulls are serial unless serializeImagePulls is false. Check the container runtime's log."}}
 	case "ErrImageNeverPull":
 		return detail{shortFix: "change imagePullPolicy", headline: "the image is not on the node, and imagePullPolicy is Never",
@@ -85,7 +87,7 @@ func whyNotPulled(c *facts.Pod, w Wait, image string) detail {
 		}
 		return detail{shortFix: "correct the image name", headline: "the image name is invalid", remedy: report.Remedy{Summary: "Correct the image name: look for a space or a second colon."}}
 	case "ImageInspectError": // no registry is involved
-		if d, ok := recognize(c, message, imagePullErrors, facts.RuntimeErrors); ok {
+		if d, ok := recognize(c, message, imagePullErrors, diagnosis.RuntimeErrors); ok {
 			return d
 		}
 	}

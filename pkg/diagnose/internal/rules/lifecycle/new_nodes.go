@@ -10,6 +10,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -87,7 +88,7 @@ func newNodeOf(c *facts.Pod, w Wait) (n newNode) {
 	n.says = fmt.Sprintf("%s: %s", who, ofDaemonSets().ReplaceAllString(text, ""))
 	if lacking.MatchString(w.message) || !strings.HasSuffix(text, "if a new node is added)") { // older autoscalers give no reason
 		if m, ok := scaleUpErrors.Match(text); ok {
-			n.headline, n.remedy, n.shortFix, n.namesLabels = m.Headline, c.RemedyFor(m), m.ShortFix, m.Values["names"] != ""
+			n.headline, n.remedy, n.shortFix, n.namesLabels = m.Headline, nodefix.RemedyFor(c.Node, m), m.ShortFix, m.Values["names"] != ""
 		}
 	}
 	n.remedy = newNodeForVolume(c, text, n.remedy)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
@@ -43,10 +44,10 @@ func NotCreated(n *facts.Node, r Refusal) report.Finding {
 	subject := report.Subject{Kind: r.Of.Kind.Kind, Namespace: r.Of.Namespace, Name: r.Of.Name}
 	says := ofController().ReplaceAllString(r.Says, "")
 	f := report.NewFinding(report.PodNotCreated, report.Proven, subject, fmt.Sprintf("The API server rejects pods of %s: %s.", r.Of, strings.TrimSuffix(check.Clip(says), ".")), r.Because...)
-	cause := facts.Cause{Reason: "FailedCreate", ShortFix: "see the API error", Remedy: report.Remedy{Summary: "Correct what the message names."},
+	cause := diagnosis.Cause{Reason: "FailedCreate", ShortFix: "see the API error", Remedy: report.Remedy{Summary: "Correct what the message names."},
 		Headline: check.Cut(strings.TrimSuffix(forbidden().ReplaceAllString(says, ""), "."), check.LongestHeadline)}
 	if m, ok := creationErrors.Match(says); ok {
-		cause = n.CauseOf(m)
+		cause = diagnosis.CauseOf(n, m)
 		cause.Remedy.Steps = inspectRejection(m.Step, r.Of.Namespace, says)
 	}
 	cause.Describe(&f)

@@ -10,7 +10,10 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -60,7 +63,7 @@ func whyNotMounted(c *facts.Pod, message string) detail {
 			return d
 		}
 	}
-	for _, table := range []*signatures.Table{volumeErrors, volumeTimeouts, facts.RuntimeErrors, genericVolumeErrors} {
+	for _, table := range []*signatures.Table{volumeErrors, volumeTimeouts, diagnosis.RuntimeErrors, genericVolumeErrors} {
 		d, ok := recognize(c, withoutVolumeNames(message), table)
 		if !ok {
 			continue
@@ -99,12 +102,12 @@ func waitsForVolume(c *facts.Pod, message string) (headline string, r report.Rem
 	name := m[1]
 	if ofToken.MatchString(name) {
 		return "the kubelet does not mount the token of its service account", report.Remedy{
-			Summary: "The kubelet mounts this volume itself. Check its log, or delete the pod to retry.", Steps: c.ReadKubeletLog()}
+			Summary: "The kubelet mounts this volume itself. Check its log, or delete the pod to retry.", Steps: nodefix.ReadKubeletLog(c.Node)}
 	}
 	headline = check.Cut(fmt.Sprintf("its volume %s is not there in time", name), check.LongestHeadline)
 	i := slices.IndexFunc(c.Object.Spec.Volumes, func(v corev1.Volume) bool { return v.Name == name })
 	if i < 0 {
-		return headline, report.Remedy{Summary: "Check the kubelet's log for why the volume is not mounted.", Steps: c.ReadKubeletLog()}
+		return headline, report.Remedy{Summary: "Check the kubelet's log for why the volume is not mounted.", Steps: nodefix.ReadKubeletLog(c.Node)}
 	}
 	switch v := c.Object.Spec.Volumes[i]; {
 	case isClaim(v):
@@ -129,11 +132,11 @@ func waitsForVolume(c *facts.Pod, message string) (headline string, r report.Rem
 	case v.NFS != nil:
 		return headline, seesNFS(v.NFS)
 	case v.CSI != nil:
-		r = facts.ShowsPods(c.Node)
+		r = nodefix.ShowsPods(c.Node)
 		r.Summary = fmt.Sprintf("Check whether the pod of the storage driver %s runs on the node, and what it logs.", v.CSI.Driver)
 		return headline, r
 	}
-	return headline, report.Remedy{Summary: "Check the kubelet's log for why the volume is not mounted.", Steps: c.ReadKubeletLog()}
+	return headline, report.Remedy{Summary: "Check the kubelet's log for why the volume is not mounted.", Steps: nodefix.ReadKubeletLog(c.Node)}
 }
 
 // twinOf is another volume of the pod that has the same claim and did get mounted, "" for none: some
@@ -164,7 +167,7 @@ func sandboxNotCreated(c *facts.Pod, w Wait) report.Finding {
 	}
 	if w.cause == nodeRestarted {
 		d := detail{shortFix: "recreate the pod", confidence: report.Likely,
-			remedy: c.Remake("Recreate the pod to get a new sandbox. If that does not start either, its events and the kubelet's log say why.")}
+			remedy: fix.Remake(c, "Recreate the pod to get a new sandbox. If that does not start either, its events and the kubelet's log say why.")}
 		for _, k := range c.Containers() {
 			if facts.LostWithNode(k.End()) {
 				d.because = append(d.because, c.EndEvidence(k, "its runtime found it dead, and has no exit code for it"))
@@ -182,9 +185,9 @@ func sandboxNotCreated(c *facts.Pod, w Wait) report.Finding {
 }
 
 func whyNoSandbox(c *facts.Pod, w Wait) detail {
-	cause, known := c.Recognize(w.message, deviceClaimErrors, facts.NetworkErrors)
+	cause, known := diagnosis.Recognize(c.Node, w.message, deviceClaimErrors, diagnosis.NetworkErrors)
 	if !known {
-		cause, known = c.RuntimeCause(w.message)
+		cause, known = diagnosis.RuntimeCause(c, w.message)
 	}
 	// If the cluster network was set up, an error of "the" network plugin is that of an additional network.
 	if headline, remedy, because, ok := furtherNetwork(c, w); ok && (!known || strings.HasPrefix(string(cause.Reason), "CNI")) {
@@ -194,11 +197,11 @@ func whyNoSandbox(c *facts.Pod, w Wait) detail {
 	case known:
 		return detailOf(cause)
 	case ofNetwork.MatchString(w.message):
-		remedy := facts.ShowsPods(c.Node)
+		remedy := nodefix.ShowsPods(c.Node)
 		remedy.Summary = fmt.Sprintf("Check that the network plugin runs on %s.", c.Object.Spec.NodeName)
 		return detail{shortFix: "check the network plugin", remedy: remedy}
 	}
-	d := detail{shortFix: "check the kubelet's log", remedy: report.Remedy{Summary: "Check the kubelet's log for the container runtime's error.", Steps: c.ReadKubeletLog()}}
+	d := detail{shortFix: "check the kubelet's log", remedy: report.Remedy{Summary: "Check the kubelet's log for the container runtime's error.", Steps: nodefix.ReadKubeletLog(c.Node)}}
 	if strings.HasSuffix(strings.TrimSpace(w.message), "pod sandbox.") { // kubelets before 1.10 say no more
 		d.headline = "the node cannot create the sandbox, and no event says why"
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -336,7 +337,7 @@ func resizeThatWaits(c *facts.Pod, node string, name corev1.ResourceName) (pod, 
 // seePlugin leads to what offers a resource on a node.
 func seePlugin(c *facts.Pod, node string, name corev1.ResourceName) report.Remedy {
 	pods, _ := c.Snap.PodsOf(node)
-	return facts.SeeDevicePlugin(node, pods, name)
+	return nodefix.SeeDevicePlugin(node, pods, name)
 }
 
 // pluginWithout is a node on which the resource's device plugin runs and offers nothing.

@@ -12,6 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -112,11 +113,11 @@ func seesStorage(c *facts.Pod, of named) report.Remedy {
 		at := of.stored.Spec.CSI.VolumeAttributes
 		return seesNFS(&corev1.NFSVolumeSource{Server: at["server"], Path: cmp.Or(at["share"], "its share")})
 	case driver != "":
-		r := facts.ShowsPods(c.Node)
+		r := nodefix.ShowsPods(c.Node)
 		r.Summary = fmt.Sprintf("Check whether the pod of the storage driver %s runs on the node, and what it logs.", driver)
 		return r
 	case of.claim != nil && of.claim.Status.Phase == corev1.ClaimBound:
-		return report.Remedy{Summary: "The PVC is bound. Check the kubelet's log for why the volume is not mounted.", Steps: c.ReadKubeletLog()}
+		return report.Remedy{Summary: "The PVC is bound. Check the kubelet's log for why the volume is not mounted.", Steps: nodefix.ReadKubeletLog(c.Node)}
 	}
 	return report.Remedy{Summary: "Check whether its PVCs are bound, and the storage driver's events for them.", Steps: describeClaims(c)}
 }
@@ -132,7 +133,7 @@ func slowOwner(c *facts.Pod, of named) (report.Remedy, bool) {
 	if !always || of.claim == nil || of.claim.Status.Phase != corev1.ClaimBound || len(c.PodEvents("SuccessfulAttachVolume")) == 0 {
 		return report.Remedy{}, false
 	}
-	return report.Remedy{Summary: "If the volume has many files, applying fsGroup is slow: set securityContext.fsGroupChangePolicy: OnRootMismatch. Otherwise check the kubelet's log.", Steps: c.ReadKubeletLog()}, true
+	return report.Remedy{Summary: "If the volume has many files, applying fsGroup is slow: set securityContext.fsGroupChangePolicy: OnRootMismatch. Otherwise check the kubelet's log.", Steps: nodefix.ReadKubeletLog(c.Node)}, true
 }
 
 // mountedSince says whether a failure is over, as the volume is not among those that the kubelet still waited for later.

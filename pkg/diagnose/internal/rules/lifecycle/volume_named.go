@@ -12,6 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -208,7 +209,7 @@ func driverNotThere(c *facts.Pod, message string) (d detail, ok bool) {
 	driver := cmp.Or(m[1], m[2], m[3])
 	d = d.identified("CSIDriverNotRegistered", driver, "check the CSI driver")
 	d.headline = check.Cut(fmt.Sprintf("the storage driver %s does not run on the node", driver), check.LongestHeadline)
-	d.remedy = facts.ShowsPods(c.Node)
+	d.remedy = nodefix.ShowsPods(c.Node)
 	d.remedy.Summary = "Check why its pod does not run there: it may not tolerate the node's taints."
 	pods, err := c.Snap.Pods()
 	if err != nil {

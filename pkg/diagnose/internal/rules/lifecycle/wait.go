@@ -13,6 +13,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -75,7 +76,7 @@ func (w Wait) permanent(c *facts.Pod) bool {
 	case report.ImageNotPulled:
 		return w.reason == "InvalidImageName" || whyNotPulled(c, w, imageOf(c, w.Container)).reason == imageNotFound
 	case report.ContainerNotCreated, report.SandboxNotCreated:
-		return c.LimitTooSmall(w.Container, w.message, &report.Finding{})
+		return diagnosis.LimitTooSmall(c, w.Container, w.message, &report.Finding{})
 	default:
 		return false
 	}
@@ -314,7 +315,7 @@ func (w Wait) finding(c *facts.Pod, code report.Code, d detail) report.Finding {
 // limitTooSmall reports a container or sandbox that cannot be created within its memory limit.
 func (w Wait) limitTooSmall(c *facts.Pod, code report.Code) (report.Finding, bool) {
 	f := w.finding(c, code, detail{headline: "the memory limit is too small"})
-	ok := c.LimitTooSmall(w.Container, w.message, &f)
+	ok := diagnosis.LimitTooSmall(c, w.Container, w.message, &f)
 	return f, ok
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -191,7 +192,7 @@ func waitsUntold(c *facts.Pod) []Wait {
 			because: []report.Evidence{c.PodField("status.phase", string(corev1.PodPending), "its containers are still being created")}}}
 	}
 	return []Wait{{cause: "ContainerCreating", message: message, since: since,
-		remedy:  report.Remedy{Summary: "Check the kubelet's log, or recreate the pod: a new pod's events show the cause.", Steps: c.ReadKubeletLog()},
+		remedy:  report.Remedy{Summary: "Check the kubelet's log, or recreate the pod: a new pod's events show the cause.", Steps: nodefix.ReadKubeletLog(c.Node)},
 		because: []report.Evidence{c.PodField("status.phase", string(corev1.PodPending), "its containers are still being created")}}}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/exits"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/profile"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
 	"github.com/noderes/kubectl-noderes/pkg/internal/program"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -68,7 +69,7 @@ func volumeFix(c *facts.Pod, k facts.Container, v corev1.Volume, limit uint64) (
 		}
 		return report.Remedy{Summary: "Raise limits.memory by the size of the volume."}, "raise the memory limit"
 	}
-	remedy = c.Configure(fmt.Sprintf("Move volume %s to disk. In memory, it can fill the whole limit.", v.Name), change.Resources{Volume: v.Name, OnDisk: true})
+	remedy = fix.Configure(c, fmt.Sprintf("Move volume %s to disk. In memory, it can fill the whole limit.", v.Name), change.Resources{Volume: v.Name, OnDisk: true})
 	return memsize.Warn(remedy, "The files then go to the node's disk: delete old ones, and keep secrets out of them."), "move the volume to disk"
 }
 

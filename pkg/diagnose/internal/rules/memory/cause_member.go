@@ -9,6 +9,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/profile"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -80,7 +81,7 @@ func kernelObjects(u full, bytes uint64) (cause, bool) {
 	}
 	why := cause{reason: reasonKernelMemory, shortFix: "find the kernel objects", remedies: []report.Remedy{{
 		Summary: "Find the kernel objects that fill the limit, and make the program create fewer files, sockets or threads. A higher limit may only delay the kill.",
-		Steps:   u.Pod.Shell(change.Reads, "slabtop -o -s c"),
+		Steps:   nodefix.Shell(u.Pod.Node, change.Reads, "slabtop -o -s c"),
 	}}}
 	if u.fill.stat("anon") > 0 { // cgroup v1 counts kernel memory without its parts, and may leak it
 		why.text = fmt.Sprintf("Kernel objects, such as open files, inodes and pipe buffers, hold %s", memsize.Text(bytes))

@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/profile"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
 	"github.com/noderes/kubectl-noderes/pkg/internal/program"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -61,7 +62,7 @@ func sizedByNode(u full) (cause, bool) {
 		return cause{}, false
 	}
 	why := cause{reason: reasonSizedByNode, shortFix: "set " + s.Label(), most: report.Likely, because: s.Because, text: s.Origin()}
-	remedy, virtual := s.Remedy(u.limit), u.virtual()
+	remedy, virtual := fix.AdviseSetting(s, u.limit), u.virtual()
 	switch s.Follows {
 	case program.NodeMemory:
 		ok = !s.Guess && nodeMemory(u.Pod) > u.limit/2*3
@@ -73,7 +74,7 @@ func sizedByNode(u full) (cause, bool) {
 		threads, counted := u.program().CPU()
 		want := u.ownCPUs()
 		ok = counted && threads.Name == s.Name && s.Role != program.Workers && !s.Guess && u.nodeCPUs() >= 4*want
-		why.reason, why.text, remedy = reasonWorkerPerCPU, fmt.Sprintf("%s, of which there are %d", why.text, u.nodeCPUs()), threads.Remedy(want)
+		why.reason, why.text, remedy = reasonWorkerPerCPU, fmt.Sprintf("%s, of which there are %d", why.text, u.nodeCPUs()), fix.AdviseSetting(threads, want)
 	}
 	if !ok {
 		return cause{}, false
@@ -139,7 +140,7 @@ func poolTooLarge(u full) (cause, bool) {
 	if named {
 		why.text += fmt.Sprintf(": %s holds %s", h.name(), memsize.Text(min(h.bytes, u.limit)))
 	}
-	why.remedies = u.bySetting(s.Remedy(u.limit), "If it is that small already, or the program needs more")
+	why.remedies = u.bySetting(fix.AdviseSetting(s, u.limit), "If it is that small already, or the program needs more")
 	return why, true
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/profile"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -329,7 +330,7 @@ func TestOtherPodsOfTheWorkloadAreCounted(t *testing.T) {
 		b.Pods = append(b.Pods, *other)
 	}
 	var got report.Finding
-	facts.NewPod(facts.NewNode(b.Open(), b.Node, time.Time{}), b.Pod()).CountOtherFailures(&got)
+	diagnosis.CountOtherFailures(facts.NewPod(facts.NewNode(b.Open(), b.Node, time.Time{}), b.Pod()), &got)
 	if counts := regexp.MustCompile(`\d+`).FindAllString(got.Summary, -1); !slices.Equal(counts, []string{"2", "1"}) {
 		t.Errorf("%q, want 2 killed and 1 evicted", got.Summary)
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/exits"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -26,9 +27,9 @@ func containerStartFailed(c *facts.Pod) []report.Finding {
 		f := report.NewFinding(report.ContainerStartFailed, report.Proven, c.Subject(k.Name),
 			fmt.Sprintf("The runtime created container %s but failed to start it, most recently at %s: %s.", k.Name, check.UTC(end.FinishedAt.Time), strings.TrimSuffix(check.Clip(says), ".")),
 			c.EndEvidence(k, check.Clip(end.Message)))
-		cause, known := c.RuntimeCause(end.Message)
+		cause, known := diagnosis.RuntimeCause(c, end.Message)
 		if !known {
-			cause = facts.Cause{Reason: "StartError", Headline: "the runtime failed to start the container", ShortFix: "see the runtime's error",
+			cause = diagnosis.Cause{Reason: "StartError", Headline: "the runtime failed to start the container", ShortFix: "see the runtime's error",
 				Remedy: report.Remedy{Summary: "Fix the error that the runtime reports. The container has no log because its program never ran."}}
 		}
 		cause.Describe(&f)
@@ -39,7 +40,7 @@ func containerStartFailed(c *facts.Pod) []report.Finding {
 			const longest = 200
 			f.Figures = []report.Figure{report.FigureMessage.Row(check.CutInside(says, longest))}
 		}
-		c.LimitTooSmall(k.Name, end.Message, &f)
+		diagnosis.LimitTooSmall(c, k.Name, end.Message, &f)
 		out = append(out, f)
 	}
 	return startedSince(c, out)

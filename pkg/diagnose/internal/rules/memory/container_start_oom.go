@@ -9,8 +9,10 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/exits"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -92,7 +94,7 @@ func containerStartOOM(c *facts.Pod) []report.Finding {
 			f.Because = append(f.Because, killEvidence(kills[len(kills)-1], "the latest kill in the kernel log"))
 		}
 		f.Arithmetic = fmt.Sprintf("%d / %d = %s", current, limit, check.Percent(float64(current)/float64(limit)))
-		recreate := c.Restart("Recreate the pod to empty its memory-backed emptyDir. To prevent a repeat, set emptyDir.sizeLimit well below limits.memory.")
+		recreate := fix.Restart(c, "Recreate the pod to empty its memory-backed emptyDir. To prevent a repeat, set emptyDir.sizeLimit well below limits.memory.")
 		recreate.Effect = "The new pod starts with an empty volume."
 		f.Remedies = []report.Remedy{recreate, {
 			Summary: "Set a sizeLimit on the memory-backed emptyDir that leaves the container enough memory, or raise limits.memory by the size of the volume.",
@@ -131,7 +133,7 @@ func runtimeKilled(c *facts.Pod, k facts.Container) []report.Finding {
 		}
 		f := report.NewFinding(report.ContainerStartOOM, report.Likely, c.Subject(k.Name),
 			fmt.Sprintf("Container %s does not start, and the kernel killed a runtime process at a memory limit.", k.Name), kill.quote("the log line names no pod"))
-		if c.LimitTooSmall(k.Name, "OOM-killed", &f) {
+		if diagnosis.LimitTooSmall(c, k.Name, "OOM-killed", &f) {
 			return []report.Finding{f}
 		}
 	}
@@ -185,7 +187,7 @@ func startLimitTooLow(c *facts.Pod, k facts.Container) report.Finding {
 		f.Reason, f.Key = reasonVolumeFull, volume
 		f.Headline = fmt.Sprintf("files in memory-backed volume %s fill the %s memory limit", volume, limit)
 		f.Because = append(f.Because, volumeEvidence(c)...)
-		recreate := c.Restart("Recreate the pod to empty its memory-backed emptyDir. To prevent a repeat, set emptyDir.sizeLimit well below limits.memory.")
+		recreate := fix.Restart(c, "Recreate the pod to empty its memory-backed emptyDir. To prevent a repeat, set emptyDir.sizeLimit well below limits.memory.")
 		recreate.Effect = "The new pod starts with an empty volume."
 		f.Remedies = []report.Remedy{recreate}
 		fixVolume(c, k, &f, memsize.Bytes(k.Resources.Limits))
@@ -195,7 +197,7 @@ func startLimitTooLow(c *facts.Pod, k facts.Container) report.Finding {
 	if k.Resources.Limits.Memory().Value() >= ample {
 		f.Reason = reasonPodFull
 		f.Headline = fmt.Sprintf("the %s memory limit is full before the container starts", limit)
-		recreate := c.Restart("Recreate the pod: files left in /dev/shm survive restarts and most likely fill the limit. If that does not help, raise limits.memory.")
+		recreate := fix.Restart(c, "Recreate the pod: files left in /dev/shm survive restarts and most likely fill the limit. If that does not help, raise limits.memory.")
 		recreate.Effect = "/dev/shm belongs to the pod, not to the container."
 		f.Remedies = []report.Remedy{recreate}
 		return f
@@ -227,7 +229,7 @@ func volumeMayFill(c *facts.Pod, k facts.Container, volume string) report.Findin
 		k.Name, cannotStart(k), volume, limit), append([]report.Evidence{c.EndEvidence(k, check.Clip(k.End().Message))}, volumeEvidence(c)...)...)
 	f.Reason, f.Key, f.Explains = reasonVolumeFull, volume, []report.Code{report.ContainerStartFailed}
 	f.Headline = check.Headline(fmt.Sprintf("memory-backed volume %s most likely fills the limit of %s", volume, limit))
-	recreate := c.Restart("Set the volume's sizeLimit well below limits.memory, then recreate the pod: a restart keeps the volume's files.")
+	recreate := fix.Restart(c, "Set the volume's sizeLimit well below limits.memory, then recreate the pod: a restart keeps the volume's files.")
 	recreate.Effect = "The new pod starts with an empty volume."
 	f.Remedies = []report.Remedy{recreate}
 	return f

@@ -15,6 +15,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/exits"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/nodepressure"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -94,7 +95,7 @@ func exit137NotOOM(c *facts.Pod) []report.Finding {
 		if t, _ := nodepressure.Evicted(c); t.Done {
 			f.Severity, f.Headline = report.Info, "" // the finding of the eviction tells the cause and what helps
 		}
-		f.Remedies = []report.Remedy{c.LastLog(k.Name, cause.fix)}
+		f.Remedies = []report.Remedy{fix.LastLog(c, k.Name, cause.fix)}
 		f.Because = append(f.Because, c.EndEvidence(k, "137 = 128 + 9 is SIGKILL"))
 		f.Because = append(f.Because, cause.evidence...)
 		f.Because = append(f.Because, because...)

@@ -10,6 +10,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -124,7 +125,7 @@ func tellUnfreed(n *facts.Node, k kernlog.Kill, f *report.Finding) {
 	share := float64(largest.pages) / float64(all)
 	f.Figures = slices.Insert(f.Figures, 0, report.Figure{Name: "memory", Share: &share, Text: fmt.Sprintf("%s of %s was %s at the kill", check.Bytes(largest.pages*page), check.Bytes(all*page), largest.what)})
 	f.Because = append(f.Because, report.Evidence{Source: "kernel:log", Field: fmt.Sprintf("Mem-Info of line %d, %s", k.Line, largest.field), Value: fmt.Sprintf("%d of %d pages", largest.pages, all), Means: largest.what})
-	f.Remedies = slices.Insert(f.Remedies, 0, report.Remedy{Summary: largest.fix, Steps: n.Shell(change.Reads, largest.shows)})
+	f.Remedies = slices.Insert(f.Remedies, 0, report.Remedy{Summary: largest.fix, Steps: nodefix.Shell(n, change.Reads, largest.shows)})
 }
 
 // accounted are the counts of Mem-Info that share no page.

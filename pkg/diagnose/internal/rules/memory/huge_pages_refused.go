@@ -12,6 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/exits"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memcg"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/profile"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/internal/program"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -97,7 +98,7 @@ func hugePagesFinding(c *facts.Pod, h cgroup.HugePages, k facts.Container, sure 
 		more := own.DeepCopy()
 		more.Add(own)
 		list := corev1.ResourceList{name: more}
-		f.Remedies = []report.Remedy{c.Recreate(k.Name, fmt.Sprintf("Raise limits.%s to %s. The amount that the program maps is unknown.", name, more.String()), list, list), off}
+		f.Remedies = []report.Remedy{fix.Recreate(c, k.Name, fmt.Sprintf("Raise limits.%s to %s. The amount that the program maps is unknown.", name, more.String()), list, list), off}
 	}
 	return f
 }

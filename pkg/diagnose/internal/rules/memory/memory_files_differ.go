@@ -8,6 +8,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -20,9 +21,9 @@ func init() {
 // memoryFilesDifferFromSpec compares the files of a pod and its containers with all that their resources can have made of them.
 func memoryFilesDifferFromSpec(c *facts.Pod) []report.Finding {
 	if !c.RulesExact || c.ConfigErr != nil {
-		return c.FilesDiffer(report.MemoryFilesDifferFromSpec, "memory.max")
+		return diagnosis.FilesDiffer(c, report.MemoryFilesDifferFromSpec, "memory.max")
 	}
-	return slices.Concat(c.FilesDiffer(report.MemoryFilesDifferFromSpec, "memory.max", "memory.low", "memory.min", "memory.oom.group"), swapDiffers(c), tooFewHugePages(c), pidsDiffer(c))
+	return slices.Concat(diagnosis.FilesDiffer(c, report.MemoryFilesDifferFromSpec, "memory.max", "memory.low", "memory.min", "memory.oom.group"), swapDiffers(c), tooFewHugePages(c), pidsDiffer(c))
 }
 
 // harmless makes context of differences that hold nothing back now.
@@ -41,7 +42,7 @@ func pidsDiffer(c *facts.Pod) []report.Finding {
 	}
 	for _, want := range c.PodWants() {
 		if _, err := c.Groups.Pod.Text(want.File); want.File == "pids.max" && err == nil {
-			return harmless(c.Compare(report.MemoryFilesDifferFromSpec, c.Subject(""), "the pod's cgroup", c.Groups.Pod, want))
+			return harmless(diagnosis.CompareFile(c.Node, report.MemoryFilesDifferFromSpec, c.Subject(""), "the pod's cgroup", c.Groups.Pod, want))
 		}
 	}
 	return nil
@@ -64,7 +65,7 @@ func swapDiffers(c *facts.Pod) []report.Finding {
 			if want.File != "memory.swap.max" {
 				continue
 			}
-			differs := c.Compare(report.MemoryFilesDifferFromSpec, c.Subject(k.Name), "container "+k.Name, g, want)
+			differs := diagnosis.CompareFile(c.Node, report.MemoryFilesDifferFromSpec, c.Subject(k.Name), "container "+k.Name, g, want)
 			if used == 0 {
 				differs = harmless(differs)
 			} else if limit, err := g.MemorySwapMax(); err == nil && limit.Max && c.HasDocker() {
@@ -121,9 +122,9 @@ func tooFewHugePages(c *facts.Pod) []report.Finding {
 				return err != nil || errLimit != nil || limit >= asked
 			})
 			if !enough {
-				out = append(out, c.Compare(report.MemoryFilesDifferFromSpec, c.Subject(container), who, g, want)...)
+				out = append(out, diagnosis.CompareFile(c.Node, report.MemoryFilesDifferFromSpec, c.Subject(container), who, g, want)...)
 			} else if container == "" && want.Accept[0].Text != "0" {
-				out = append(out, harmless(c.Compare(report.MemoryFilesDifferFromSpec, c.Subject(""), who, g, want))...)
+				out = append(out, harmless(diagnosis.CompareFile(c.Node, report.MemoryFilesDifferFromSpec, c.Subject(""), who, g, want))...)
 			}
 		}
 	}
@@ -139,5 +140,5 @@ func tooFewHugePages(c *facts.Pod) []report.Finding {
 // nodeMemoryFilesDiffer compares the file of kubepods with what capacity less
 // reservation makes the kubelet write.
 func nodeMemoryFilesDiffer(n *facts.Node) []report.Finding {
-	return n.KubepodsDiffer(report.MemoryFilesDifferFromSpec, "memory.max")
+	return diagnosis.KubepodsDiffer(n, report.MemoryFilesDifferFromSpec, "memory.max")
 }

@@ -9,8 +9,10 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memcg"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -68,7 +70,7 @@ func highOriginOf(c *facts.Pod, m memcg.Group, high cgroup.Limit, highErr error)
 	case stale != "":
 		o.arithmetic = want.Arithmetic
 		o.because = append(o.because, c.FileEvidence(m.Group.File("memory.high"), "", high.String(), "the value for "+stale+": the container predates the current kubelet configuration"))
-		o.remedies = []report.Remedy{c.Restart("Recreate the pod. A running container keeps the memory.high that it started with.")}
+		o.remedies = []report.Remedy{fix.Restart(c, "Recreate the pod. A running container keeps the memory.high that it started with.")}
 	default:
 		o.arithmetic = want.Arithmetic
 		o.remedies = []report.Remedy{raise, unset}
@@ -167,15 +169,15 @@ func memoryHighDiffers(c *facts.Pod) []report.Finding {
 		if err != nil {
 			continue
 		}
-		for _, f := range c.Compare(report.MemoryFilesDifferFromSpec, subject, m.Who, m.Group, want) {
+		for _, f := range diagnosis.CompareFile(c.Node, report.MemoryFilesDifferFromSpec, subject, m.Who, m.Group, want) {
 			_, stale, known := highValue(c, m, high)
 			if high.Max {
 				stale, known = "a configuration without memory.high", true
 			}
 			if known && stale != "" {
 				f.Cap(report.Likely)
-				f.Summary = fmt.Sprintf("memory.high of %s is %q, the value for %s, but the kubelet would now set %s. The container predates the current kubelet configuration.", m.Who, high, stale, facts.Alternatives(want.Accept))
-				f.Remedies = []report.Remedy{c.Restart("Recreate the pod. A running container keeps the memory.high that it started with.")}
+				f.Summary = fmt.Sprintf("memory.high of %s is %q, the value for %s, but the kubelet would now set %s. The container predates the current kubelet configuration.", m.Who, high, stale, diagnosis.Alternatives(want.Accept))
+				f.Remedies = []report.Remedy{fix.Restart(c, "Recreate the pod. A running container keeps the memory.high that it started with.")}
 			}
 			if times, local, ok := m.Count("high"); ok && times > 0 && !(m.IsPod(c) && !local) {
 				f.Summary = fmt.Sprintf("%s memory.high has throttled %s %s.", f.Summary, m.Who, check.Plural(times, "time"))

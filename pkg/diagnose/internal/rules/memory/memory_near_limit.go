@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/inuse"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memcg"
@@ -62,7 +63,7 @@ func withoutCgroupLimit(c *facts.Pod, k facts.Container) (inuse.Memory, bool) {
 }
 
 func nearLimitWithCause(c *facts.Pod, m inuse.Memory, container, who string) (report.Finding, bool) {
-	f, near := m.NearLimitFinding(c.Subject(container), who)
+	f, near := diagnosis.NearLimitFinding(m, c.Subject(container), who)
 	if near {
 		fullNow(c, container, m.Limit).cause().describe(&f)
 	}

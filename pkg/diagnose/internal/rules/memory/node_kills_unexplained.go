@@ -7,6 +7,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/cgroup/kernlog"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -40,6 +41,6 @@ func nodeKillsUnexplained(n *facts.Node) []report.Finding {
 	if last.Time.HasWall {
 		f.Figures = append(f.Figures, report.Figure{Name: "last", Text: n.Clocks([]time.Time{last.Time.Wall})})
 	}
-	f.Remedies = []report.Remedy{{Summary: "Get the full OOM reports from the kernel log. They name the limit and the pod.", Steps: n.ReadKills()}}
+	f.Remedies = []report.Remedy{{Summary: "Get the full OOM reports from the kernel log. They name the limit and the pod.", Steps: nodefix.ReadKills(n)}}
 	return []report.Finding{f}
 }

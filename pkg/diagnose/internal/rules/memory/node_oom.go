@@ -16,8 +16,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/cgroup/kernlog"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/nodepressure"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -50,7 +52,7 @@ func dated(n *facts.Node, kills []nodeKill, findings ...report.Finding) []report
 		f.Figures = append(f.Figures, report.Figure{Name: "last", Text: n.Clocks([]time.Time{at})})
 		ofNode := func(e *corev1.Event) bool { return n.IsNodeEvent(e) && !strings.Contains(e.Message, "Memory cgroup") }
 		if events := n.EventsOf(ofNode, "SystemOOM", "OOMKilling"); len(events) == 0 || facts.LastSeen(events[len(events)-1]).Sub(at) < time.Hour {
-			n.Age(f, at)
+			diagnosis.MarkAge(n, f, at)
 		}
 	}
 	return findings
@@ -244,7 +246,7 @@ func globalOOM(n *facts.Node, kills []nodeKill, explained bool) []report.Finding
 		if victims := victimsOf(events); victims != "" {
 			f.Figures = append(f.Figures, report.Figure{Name: "victims", Text: victims})
 		}
-		f.Remedies = append([]report.Remedy{{Summary: "Check the kernel's OOM reports to find which processes used the memory.", Steps: n.ReadKills()}}, nodeOOMRemedies(n)...)
+		f.Remedies = append([]report.Remedy{{Summary: "Check the kernel's OOM reports to find which processes used the memory.", Steps: nodefix.ReadKills(n)}}, nodeOOMRemedies(n)...)
 		return []report.Finding{f}
 	}
 	last := kills[len(kills)-1]
@@ -280,7 +282,7 @@ func globalOOM(n *facts.Node, kills []nodeKill, explained bool) []report.Finding
 		}}, f.Remedies...)
 	}
 	if last.Task == "" || len(last.Tasks) == 0 && len(limitHolder(n, largest.Kill)) == 0 && nodepressure.ActsOn(n, nodepressure.SignalMemory) {
-		f.Remedies = slices.Insert(f.Remedies, 0, report.Remedy{Summary: "Find the largest consumer in the kernel's full OOM report and limit it. Otherwise add node memory and set systemReserved.", Steps: n.ReadKills()})
+		f.Remedies = slices.Insert(f.Remedies, 0, report.Remedy{Summary: "Find the largest consumer in the kernel's full OOM report and limit it. Otherwise add node memory and set systemReserved.", Steps: nodefix.ReadKills(n)})
 	}
 	tellUnfreed(n, last.Kill, &f)
 	return []report.Finding{f}

@@ -11,6 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -97,7 +98,7 @@ func nodePodKills(n *facts.Node) []report.Finding {
 	if last.gone != "" {
 		f.Remedies = []report.Remedy{{Summary: "Raise limits.memory in that pod's workload. To find the pod's name, search the kubelet log for its UID, " + last.gone + "."}}
 	} else if last.explain == nil {
-		f.Remedies = []report.Remedy{{Summary: "Find the cgroup in the kernel's full OOM report and raise its limit. The cgroup path contains a pod UID or a service name.", Steps: n.ReadKills()}}
+		f.Remedies = []report.Remedy{{Summary: "Find the cgroup in the kernel's full OOM report and raise its limit. The cgroup path contains a pod UID or a service name.", Steps: nodefix.ReadKills(n)}}
 	}
 	return []report.Finding{f}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memcg"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -310,7 +311,7 @@ func requestHeld(c *facts.Pod, v oomVerdict) []report.Remedy {
 		return nil
 	}
 	amount := memsize.Quantity(memsize.RoundUp(held))
-	return []report.Remedy{c.Change(v.container.Name, fmt.Sprintf("Raise requests.memory from %s to cover the %s that the container used, so that it is scheduled on a node with enough memory.", asked, check.Bytes(held)),
+	return []report.Remedy{fix.Change(c, v.container.Name, fmt.Sprintf("Raise requests.memory from %s to cover the %s that the container used, so that it is scheduled on a node with enough memory.", asked, check.Bytes(held)),
 		corev1.ResourceList{corev1.ResourceMemory: *amount}, nil)}
 }
 

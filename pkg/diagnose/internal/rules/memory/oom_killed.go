@@ -11,6 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/cgroup/kernlog"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/exits"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memcg"
@@ -69,7 +70,7 @@ func oomKilled(c *facts.Pod) []report.Finding {
 		if others, ok := othersKilled(c, v, all); ok {
 			f.Figures = append(f.Figures, others)
 		} else {
-			c.CountOtherFailures(&f)
+			diagnosis.CountOtherFailures(c, &f)
 		}
 		if c.Object.Status.Phase == corev1.PodSucceeded && !v.container.Init && len(f.Remedies) > 0 {
 			f.Explains = append(f.Explains, report.OOMReasonStale)

@@ -10,6 +10,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -50,7 +51,7 @@ func oomReasonStale(c *facts.Pod) []report.Finding {
 			f.Headline = fmt.Sprintf("hit its memory limit; despite OOMKilled, it exited by itself with code %d", end.ExitCode)
 			f.Because = append(f.Because, eventsEvidence(c.Node, oomOf(c).Slice, false, "the pod's cgroup", "oom", "oom_kill")...)
 		}
-		f.Remedies = []report.Remedy{c.LastLog(k.Name, fmt.Sprintf("Check the log for why the main process exited with code %d. %s.", end.ExitCode, perhaps))}
+		f.Remedies = []report.Remedy{fix.LastLog(c, k.Name, fmt.Sprintf("Check the log for why the main process exited with code %d. %s.", end.ExitCode, perhaps))}
 		out = append(out, f)
 	}
 	return out
@@ -83,6 +84,6 @@ func staleByTime(c *facts.Pod, k facts.Container) (report.Finding, bool) {
 	f.Arithmetic = fmt.Sprintf("%s − %s = %s", check.UTC(end.FinishedAt.Time), check.UTC(last.Time.Wall), end.FinishedAt.Sub(last.Time.Wall).Round(time.Second))
 	f.Reason = "EarlierKill"
 	f.Headline = fmt.Sprintf("exited %s after its last OOM kill, for another reason", check.Lasted(end.FinishedAt.Sub(last.Time.Wall)))
-	f.Remedies = []report.Remedy{c.LastLog(k.Name, "Check whether a probe, a pod deletion or an eviction stopped the container. The earlier OOM kill is unrelated.")}
+	f.Remedies = []report.Remedy{fix.LastLog(c, k.Name, "Check whether a probe, a pod deletion or an eviction stopped the container. The earlier OOM kill is unrelated.")}
 	return f, true
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -153,8 +154,8 @@ func raiseUnit(n *facts.Node, group string, limit uint64) report.Remedy {
 	if id, tool, ok := foreignContainer(group); ok && limit > 0 {
 		return report.Remedy{
 			Summary: "Double that container's memory limit. Demand above the current limit is unknown, so check usage afterwards.",
-			Steps: n.Shell(change.Modifies, fmt.Sprintf("%s update --memory %d --memory-swap %d %s", tool, 2*limit, 2*limit, id[:12])).
-				UndoneBy(n.Shell(change.Modifies, fmt.Sprintf("%s update --memory %d %s", tool, limit, id[:12]))),
+			Steps: nodefix.Shell(n, change.Modifies, fmt.Sprintf("%s update --memory %d --memory-swap %d %s", tool, 2*limit, 2*limit, id[:12])).
+				UndoneBy(nodefix.Shell(n, change.Modifies, fmt.Sprintf("%s update --memory %d %s", tool, limit, id[:12]))),
 			Effect: "The change is lost when the container is recreated, so also set it where the container is defined.",
 		}
 	}
@@ -163,8 +164,8 @@ func raiseUnit(n *facts.Node, group string, limit uint64) report.Remedy {
 	}
 	return report.Remedy{
 		Summary: "Double the unit's MemoryMax on the node. Demand above the current limit is unknown, so check usage afterwards.",
-		Steps: n.Shell(change.Modifies, change.Line("systemctl", "set-property", unit, fmt.Sprintf("MemoryMax=%d", 2*limit))).
-			UndoneBy(n.Shell(change.Modifies, change.Line("systemctl", "set-property", unit, fmt.Sprintf("MemoryMax=%d", limit)))),
+		Steps: nodefix.Shell(n, change.Modifies, change.Line("systemctl", "set-property", unit, fmt.Sprintf("MemoryMax=%d", 2*limit))).
+			UndoneBy(nodefix.Shell(n, change.Modifies, change.Line("systemctl", "set-property", unit, fmt.Sprintf("MemoryMax=%d", limit)))),
 	}
 }
 

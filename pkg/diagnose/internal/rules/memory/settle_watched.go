@@ -10,6 +10,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/profile"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/watch"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -74,5 +75,5 @@ func settleOn(c *facts.Pod, k facts.Container, peak, enough uint64) report.Remed
 	if request := memsize.RoundUp(peak); want.Requests == nil && memsize.Bytes(k.Resources.Requests) < request {
 		want.Requests = corev1.ResourceList{corev1.ResourceMemory: *memsize.Quantity(request)}
 	}
-	return c.Change(k.Name, fmt.Sprintf("Lower limits.memory to %s, which holds the measured peak of %s with headroom.", memsize.Quantity(enough), memsize.Text(peak)), want.Requests, want.Limits)
+	return fix.Change(c, k.Name, fmt.Sprintf("Lower limits.memory to %s, which holds the measured peak of %s with headroom.", memsize.Quantity(enough), memsize.Text(peak)), want.Requests, want.Limits)
 }

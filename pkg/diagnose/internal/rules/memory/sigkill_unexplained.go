@@ -13,6 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/exits"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/nodepressure"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -26,7 +27,7 @@ func unexplained(c *facts.Pod, k facts.Container, end *corev1.ContainerStateTerm
 	f.Remedies = catchNextOOM(c)
 	f.Remedies[0].Summary = "Collect a bundle soon after the next kill. The kernel log records OOM kills, and probe and stop events last for an hour."
 	if _, err := c.KernelLog(); err != nil {
-		f.Remedies = slices.Insert(f.Remedies, 0, report.Remedy{Summary: "Check the kernel log for an OOM kill and the limit that caused it.", Steps: c.ReadKills()})
+		f.Remedies = slices.Insert(f.Remedies, 0, report.Remedy{Summary: "Check the kernel log for an OOM kill and the limit that caused it.", Steps: nodefix.ReadKills(c.Node)})
 	}
 	if maybeStopped(c, k) || oomOf(c).wouldTell(end) {
 		return f

@@ -17,6 +17,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/exits"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memcg"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -190,7 +191,7 @@ func oomdFinding(c *facts.Pod, kill oomdKill) report.Finding {
 func killerRemedy(n *facts.Node, killer kernlog.Killer) report.Remedy {
 	remedy := report.Remedy{Summary: killers[killer].fix}
 	if script := killers[killer].script; script != "" {
-		remedy.Steps = n.Shell(change.Modifies, script).UndoneBy(n.Shell(change.Modifies, killers[killer].undo...))
+		remedy.Steps = nodefix.Shell(n, change.Modifies, script).UndoneBy(nodefix.Shell(n, change.Modifies, killers[killer].undo...))
 	}
 	remedy.Effect = "Kubelet eviction and kernel limits then apply, and both record a reason in the pod's status."
 	remedy.Warn(report.CautionSideEffect, "This does not remove the memory pressure. Find the thrashing workload, and raise its limit or add node memory.")

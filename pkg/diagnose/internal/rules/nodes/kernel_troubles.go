@@ -8,6 +8,8 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/cgroup/kernlog"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -65,8 +67,8 @@ func nodeKernelMemory(n *Node) []report.Finding {
 			report.Evidence{Source: "kernel:log", Field: fmt.Sprintf("line %d", last.Line), Value: "Out of memory and no killable processes", Means: last.OOMMemcg})
 		f.Severity, f.Headline = report.Info, headline // a container's trouble, not the node's
 		f.Reason = "NoKillableProcess"
-		n.Age(&f, last.Time.Wall)
-		f.Remedies = []report.Remedy{{Summary: "Raise the limit of the cgroup that the kernel's report names: its processes have oom_score_adj -1000, and hang at it.", Steps: n.ReadKills()}}
+		diagnosis.MarkAge(n.Node, &f, last.Time.Wall)
+		f.Remedies = []report.Remedy{{Summary: "Raise the limit of the cgroup that the kernel's report names: its processes have oom_score_adj -1000, and hang at it.", Steps: nodefix.ReadKills(n.Node)}}
 		out = append(out, f)
 	}
 	return out

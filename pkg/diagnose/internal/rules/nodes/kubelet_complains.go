@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
@@ -60,7 +61,7 @@ func kubeletComplains(n *Node) []report.Finding {
 		m, _ := kubeletWarnings.Match(words)
 		f := report.NewFinding(report.NodeImpaired, report.Likely, n.Subject(), "By the words of the node's kubelet, "+m.Headline+".", last)
 		f.Severity = report.Info
-		n.CauseOf(m).Describe(&f)
+		diagnosis.CauseOf(n.Node, m).Describe(&f)
 		f.Figures = []report.Figure{report.FigureMessage.Row(check.CutInside(facts.CauseIn(facts.KlogHead.ReplaceAllString(words, "")), 200))}
 		if m := loggedPod().FindStringSubmatch(words); m != nil {
 			f.Figures = append(f.Figures, report.Figure{Name: "pod", Text: m[1]})

@@ -13,6 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/drain"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -127,7 +128,7 @@ func nodeCordoned(n *Node) []report.Finding {
 	}
 	if stops := n.stopsDrain(); stops != "" && n.PodsErr == nil && who == "" && !n.onlyControlPlane() {
 		f.Figures = append(f.Figures, report.Figure{Name: "drain", Text: stops})
-		f.Remedies = append(f.Remedies, n.Drain("To empty the node, drain it with the flags that its pods need.", ""))
+		f.Remedies = append(f.Remedies, nodefix.Drain(n.Node, "To empty the node, drain it with the flags that its pods need.", ""))
 	}
 	return []report.Finding{f}
 }

@@ -11,8 +11,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -59,7 +61,7 @@ func nodeImpaired(n *Node) []report.Finding {
 		e.At = cond.LastTransitionTime
 		r := report.Remedy{Summary: fault.fix}
 		if cond.Type == corev1.NodeNetworkUnavailable {
-			r.Steps = facts.ShowsPods(n.Node).Steps
+			r.Steps = nodefix.ShowsPods(n.Node).Steps
 		}
 		add(report.Reason(cond.Type), fault.headline, r, []report.Figure{report.FigureMessage.Row(check.Clip(strings.TrimSpace(cond.Reason + ": " + cond.Message)))}, e)
 	}
@@ -82,9 +84,9 @@ var repeats = []struct {
 	step         func(*facts.Node) report.Remedy
 }{
 	{"Rebooted", "", 3, "it was rebooted %s", "Check the kernel log and the machine's console for the cause of the reboots: a panic, a watchdog, power, or a program that reboots nodes.",
-		func(n *facts.Node) (r report.Remedy) { r.Steps = n.LastBoot(); return r }},
-	{"NodeNotReady", "", 5, "it was not ready %s", "Check the kubelet's log for the cause: an unresponsive runtime or API server, or a lack of CPU or memory.", facts.ReadsKubeletLog},
-	{"Starting", "kubelet", 5, "its kubelet was started %s", "Check the kubelet's log for why it exits or what restarts it.", facts.ReadsKubeletLog},
+		func(n *facts.Node) (r report.Remedy) { r.Steps = nodefix.LastBoot(n); return r }},
+	{"NodeNotReady", "", 5, "it was not ready %s", "Check the kubelet's log for the cause: an unresponsive runtime or API server, or a lack of CPU or memory.", nodefix.ReadsKubeletLog},
+	{"Starting", "kubelet", 5, "its kubelet was started %s", "Check the kubelet's log for why it exits or what restarts it.", nodefix.ReadsKubeletLog},
 }
 
 // flaps speaks of a node that is ready now, and was not several times a day, last within the hour that events are kept.
@@ -131,7 +133,7 @@ func (n *Node) tellsTooLittle() []report.Finding {
 			n.APIEvidence("status.capacity."+string(name), check.QuantityOrNone(capacity, name), "what the scheduler uses"), machine)
 		f.Reason, f.Key = "CapacityUndercounted", string(name)
 		f.Headline, f.Severity = headline, report.Info // a node that is a container is meant to see a part of its machine
-		f.Remedies = []report.Remedy{{Summary: "Restart the kubelet, which counts only at its start. If it stays so, see in its log what it cannot read, and update it.", Steps: n.RestartKubelet()}}
+		f.Remedies = []report.Remedy{{Summary: "Restart the kubelet, which counts only at its start. If it stays so, see in its log what it cannot read, and update it.", Steps: nodefix.RestartKubelet(n.Node)}}
 		if n.Config.CPUManagerPolicy == "static" || n.Config.MemoryManagerPolicy == "Static" {
 			f.Remedies[0].Warn(report.CautionPrecondition, "Its checkpoints may no longer fit: drain the node and delete them first.")
 		}
@@ -161,7 +163,7 @@ func (n *Node) lacked(f *report.Finding) {
 		}
 		f.Figures = append(f.Figures, report.Figure{Name: "log", Text: check.Clip(e.words)})
 		f.Because = append(f.Because, e.evidence("why it was not ready, by its kubelet"))
-		if cause, known := n.Recognize(e.words, e.table); known {
+		if cause, known := diagnosis.Recognize(n.Node, e.words, e.table); known {
 			f.Figures = append([]report.Figure{{Name: "note", Text: f.Headline}}, f.Figures...)
 			cause.Describe(f)
 		}

@@ -12,8 +12,10 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
@@ -139,7 +141,7 @@ func (n *Node) startFailed(e said) report.Finding {
 	}
 	if fault := n.Fault(facts.LosesKubepods); fault != "" && cause.Reason == "KubepodsCgroupIncomplete" {
 		f.Figures = append(f.Figures, report.Figure{Name: "version", Text: fault})
-		f.Remedies = []report.Remedy{{Summary: "Restart the kubelet again. If that does not help, reboot the node.", Steps: n.RestartKubelet()}}
+		f.Remedies = []report.Remedy{{Summary: "Restart the kubelet again. If that does not help, reboot the node.", Steps: nodefix.RestartKubelet(n.Node)}}
 	}
 	return f
 }
@@ -148,12 +150,12 @@ func (n *Node) startFailed(e said) report.Finding {
 var stateFile = lazyregexp.New(`checkpoint file "?(/[A-Za-z0-9._/-]{1,200})`)
 
 // startErrorMeans returns the code, the cause and the fixes for an error with which the kubelet exits.
-func (n *Node) startErrorMeans(words string) (report.Code, facts.Cause, []report.Remedy) {
+func (n *Node) startErrorMeans(words string) (report.Code, diagnosis.Cause, []report.Remedy) {
 	if m := reservedCgroup.FindStringSubmatch(words); m != nil {
-		return report.KubeletConfigInvalid, facts.Cause{Reason: "ReservedCgroupMissing", Key: m[2], Headline: "the cgroup of what it reserves is not there"},
-			[]report.Remedy{reservedCgroupRemedy(strings.ToLower(m[1]), m[2], words, n.RestartKubelet())}
+		return report.KubeletConfigInvalid, diagnosis.Cause{Reason: "ReservedCgroupMissing", Key: m[2], Headline: "the cgroup of what it reserves is not there"},
+			[]report.Remedy{reservedCgroupRemedy(strings.ToLower(m[1]), m[2], words, nodefix.RestartKubelet(n.Node))}
 	}
-	if cause, known := n.Recognize(words, startErrors); known {
+	if cause, known := diagnosis.Recognize(n.Node, words, startErrors); known {
 		return report.NodeNotReady, cause, []report.Remedy{cause.Remedy}
 	}
 	m, known := stateErrors.Match(words)
@@ -162,18 +164,18 @@ func (n *Node) startErrorMeans(words string) (report.Code, facts.Cause, []report
 		cause, remedies := n.rejectedCheckpoint(m, words)
 		return code, cause, remedies
 	case known && code != report.KubeletConfigInvalid:
-		cause := n.CauseOf(m)
+		cause := diagnosis.CauseOf(n.Node, m)
 		return code, cause, []report.Remedy{cause.Remedy}
 	}
-	if remedies, isSetting := managers.Of(n.Node).ConfigRemedies(words); isSetting || known {
-		return report.KubeletConfigInvalid, facts.Cause{Reason: "ConfigRejected", Headline: managers.RefusedSetting(words)}, remedies
+	if remedies, isSetting := nodefix.ConfigRemedies(managers.Of(n.Node), words); isSetting || known {
+		return report.KubeletConfigInvalid, diagnosis.Cause{Reason: "ConfigRejected", Headline: managers.RefusedSetting(words)}, remedies
 	}
-	return report.NodeNotReady, facts.Cause{Reason: "KubeletStartFailed", ShortFix: "check the kubelet's log", Headline: "the kubelet exits at startup"},
-		[]report.Remedy{{Summary: "Fix the error in the message, then restart the kubelet.", Steps: n.RestartKubelet()}}
+	return report.NodeNotReady, diagnosis.Cause{Reason: "KubeletStartFailed", ShortFix: "check the kubelet's log", Headline: "the kubelet exits at startup"},
+		[]report.Remedy{{Summary: "Fix the error in the message, then restart the kubelet.", Steps: nodefix.RestartKubelet(n.Node)}}
 }
 
 // rejectedCheckpoint names the checkpoint file that the kubelet rejects, and how to replace it.
-func (n *Node) rejectedCheckpoint(m signatures.Match, words string) (facts.Cause, []report.Remedy) {
+func (n *Node) rejectedCheckpoint(m signatures.Match, words string) (diagnosis.Cause, []report.Remedy) {
 	file := "/" + facts.CPUStatePath
 	if named := stateFile().FindStringSubmatch(words); named != nil {
 		file = named[1]
@@ -181,16 +183,16 @@ func (n *Node) rejectedCheckpoint(m signatures.Match, words string) (facts.Cause
 		file = "/" + facts.MemoryStatePath
 	}
 	name := path.Base(file)
-	cause := facts.Cause{Reason: m.Reason, Key: name, Headline: name + " " + m.Values["problem"]}
+	cause := diagnosis.Cause{Reason: m.Reason, Key: name, Headline: name + " " + m.Values["problem"]}
 	switch m.Reason {
 	case "PolicyChanged":
-		return cause, managers.Of(n.Node).DeleteForPolicy(file)
+		return cause, nodefix.DeleteForPolicy(managers.Of(n.Node), file)
 	case "MachineStateChanged":
 		cause.Headline = "memory_manager_state " + m.Values["problem"]
-		return cause, append(managers.Of(n.Node).DrainAndDelete(file), report.Remedy{
+		return cause, append(nodefix.DrainAndDelete(managers.Of(n.Node), file), report.Remedy{
 			Summary: "Delete the file after each boot, before the kubelet starts.", Effect: "The kernel reserves a different amount of each NUMA node's memory at every boot, and the kubelet compares exactly."})
 	}
-	return cause, managers.Of(n.Node).DrainAndDelete(file)
+	return cause, nodefix.DrainAndDelete(managers.Of(n.Node), file)
 }
 
 // reservedCgroup is what a kubelet says that is to keep a reservation by a cgroup, and cannot.
@@ -232,8 +234,8 @@ func (n *Node) notReady(cond corev1.NodeCondition, log kubeletLog) report.Findin
 func (n *Node) explain(f *report.Finding, words string) {
 	f.Reason, f.ShortFix, f.Headline = "KubeletNotReady", "check the kubelet's log", "the kubelet reports the node as not ready"
 	f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(words))}
-	f.Remedies = []report.Remedy{{Summary: "Read the kubelet's log on the node.", Steps: n.ReadKubeletLog()}}
-	if cause, known := n.Recognize(words, notReadyMessages); known {
+	f.Remedies = []report.Remedy{{Summary: "Read the kubelet's log on the node.", Steps: nodefix.ReadKubeletLog(n.Node)}}
+	if cause, known := diagnosis.Recognize(n.Node, words, notReadyMessages); known {
 		cause.Describe(f)
 		if cause.Reason == "NetworkPluginNotReady" {
 			n.noNetwork(f)
@@ -251,7 +253,7 @@ func (n *Node) silent(cond corev1.NodeCondition, log kubeletLog, since string) r
 	if cond.Reason == "NodeStatusNeverUpdated" {
 		f.Reason, f.Headline = "NodeStatusNeverUpdated", "its kubelet has never answered"
 	}
-	f.Remedies = []report.Remedy{{Summary: "Check whether the machine is up. If it is, read the kubelet's log.", Steps: n.ReadKubeletLog()}}
+	f.Remedies = []report.Remedy{{Summary: "Check whether the machine is up. If it is, read the kubelet's log.", Steps: nodefix.ReadKubeletLog(n.Node)}}
 	if n.Object.Spec.Unschedulable && n.PodsErr == nil && len(n.ownPods()) == 0 {
 		f.Figures = []report.Figure{{Name: "note", Text: "the node is cordoned and has only DaemonSet pods"}}
 		f.Remedies[0].Summary = "The node was drained, so it was probably shut down on purpose. If not, check the machine and the kubelet's log."
@@ -335,10 +337,10 @@ func otherNodes(names []string) string {
 
 // notHeard speaks of a kubelet that runs, by its log, and of which the API server takes no status.
 func (n *Node) notHeard(e said, since string) report.Finding {
-	cause, known := n.Recognize(e.words, apiErrors)
+	cause, known := diagnosis.Recognize(n.Node, e.words, apiErrors)
 	if !known {
-		cause = facts.Cause{Reason: "NodeStatusUpdateFailed", ShortFix: "check the kubelet's log", Headline: "the kubelet runs, but cannot update the node's status",
-			Remedy: report.Remedy{Summary: "Fix the error in the message, then restart the kubelet.", Steps: n.RestartKubelet()}}
+		cause = diagnosis.Cause{Reason: "NodeStatusUpdateFailed", ShortFix: "check the kubelet's log", Headline: "the kubelet runs, but cannot update the node's status",
+			Remedy: report.Remedy{Summary: "Fix the error in the message, then restart the kubelet.", Steps: nodefix.RestartKubelet(n.Node)}}
 	}
 	f := report.NewFinding(report.NodeNotReady, report.Likely, n.Subject(), fmt.Sprintf("The node's kubelet runs, and the API server does not accept its status%s: %s.", since, strings.TrimSuffix(check.Clip(e.words), ".")), e.evidence("the kubelet's last message about the API server"))
 	f.Because = append(f.Because, n.ReadyEvidence()...)

@@ -3,6 +3,7 @@ package past
 import (
 	"slices"
 
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/inuse"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
@@ -20,7 +21,7 @@ func nearMemoryLimit(c *Pod) []report.Finding {
 			continue
 		}
 		peak, last := inuse.StoredMemory(c.Pod, k, c.History)
-		f, near := peak.NearLimitFinding(c.Subject(k.Name), "container "+k.Name)
+		f, near := diagnosis.NearLimitFinding(peak, c.Subject(k.Name), "container "+k.Name)
 		if !near || slices.ContainsFunc(c.ends(k.Name), func(e end) bool { return e.oom }) {
 			continue
 		}

@@ -6,6 +6,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/prometheus"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -55,7 +56,7 @@ func endedOtherwise(c *Pod) []report.Finding {
 		if last.limit != noLimitMet && last.ExitCode != 0 && (last.anon.Value == 0 || last.anon.Value >= full*last.size) {
 			f.Figures = append(f.Figures, report.Figure{Name: "memory", Text: fmt.Sprintf("was at the limit of %s, so it may have been OOM-killed", check.Bytes(uint64(last.size)))})
 		}
-		f.Remedies = []report.Remedy{c.LastLog(container, "Read the log of the previous container.")}
+		f.Remedies = []report.Remedy{fix.LastLog(c.Pod, container, "Read the log of the previous container.")}
 		out = append(out, f)
 	}
 	return out

@@ -10,6 +10,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -99,7 +100,7 @@ func (c *podView) checkpointDrift() []report.Finding {
 		}
 		f.Reason = "DiffersFromCheckpoint"
 		f.Headline = fmt.Sprintf("runs on CPUs %s, but the kubelet assigned %s", orNothing(live), orNothing(want.String()))
-		again := c.Restart("Find what else writes the cpuset (an NRI plugin, a tuning agent, a manual edit), then recreate the pod.")
+		again := fix.Restart(c.Pod, "Find what else writes the cpuset (an NRI plugin, a tuning agent, a manual edit), then recreate the pod.")
 		again.Effect = "The kubelet compares against the cpuset it last wrote, not the cgroup, so it will not correct this."
 		f.Remedies = []report.Remedy{again}
 		out = append(out, f)

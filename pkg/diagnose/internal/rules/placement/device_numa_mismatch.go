@@ -11,6 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -101,7 +102,7 @@ func (c *podView) besideDevices(topo *topology.Topology, k managers.Pinned, spre
 		return []report.Remedy{{Summary: fmt.Sprintf("Split the workload into one container for each of the %d NUMA nodes that its devices are on.", spread)}}
 	}
 	cpus := corev1.ResourceList{corev1.ResourceCPU: *resource.NewQuantity(int64(need), resource.DecimalSI)}
-	r := c.Recreate(k.Name, fmt.Sprintf("Request %d CPUs, more than %s. The CPU Manager uses as few NUMA nodes as possible.", need, check.Plural(spread-1, "NUMA node")+check.Verb(spread-1, " has", " have")), cpus, cpus)
+	r := fix.Recreate(c.Pod, k.Name, fmt.Sprintf("Request %d CPUs, more than %s. The CPU Manager uses as few NUMA nodes as possible.", need, check.Plural(spread-1, "NUMA node")+check.Verb(spread-1, " has", " have")), cpus, cpus)
 	return []report.Remedy{r}
 }
 

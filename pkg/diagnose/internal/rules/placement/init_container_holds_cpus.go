@@ -6,6 +6,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -35,7 +36,7 @@ func podInitHolds(c *podView) []report.Finding {
 		check.Verb(len(h.Names), "is", "are"), check.Verb(h.CPUs.Size(), "it", "them"), check.Verb(h.CPUs.Size(), "it", "them")), h.Because...)
 	f.Headline = h.Text()
 	f.Arithmetic = fmt.Sprintf("%s of init containers − %s of the others = %s", h.Inits, h.Apps, h.CPUs)
-	f.Remedies = []report.Remedy{h.Remedy()}
+	f.Remedies = []report.Remedy{fix.ReuseInitCPUs(h)}
 	return []report.Finding{f}
 }
 

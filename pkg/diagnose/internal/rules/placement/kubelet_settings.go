@@ -8,6 +8,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -29,13 +30,13 @@ func CheckSettings(pod *facts.Pod, findings []report.Finding) {
 			if check.Failed(f.Remedies[j]) {
 				continue
 			}
-			managers.Of(pod.Node).CheckConfig(&f.Remedies[j], func(after *managers.Node) *report.Check {
+			nodefix.CheckConfig(managers.Of(pod.Node), &f.Remedies[j], func(after *managers.Node) *report.Check {
 				recreated, failed := recreate(after, pod)
 				if failed != nil {
 					return failed
 				}
 				if slices.ContainsFunc(PodRules[i].Find(recreated), func(g report.Finding) bool { return g.Code == f.Code && g.Subject == f.Subject }) {
-					return managers.NotChecked(managers.FindingRemains, "Simulated: the recreated pod has the same problem with this edit alone.")
+					return nodefix.NotChecked(nodefix.FindingRemains, "Simulated: the recreated pod has the same problem with this edit alone.")
 				}
 				return &report.Check{Outcome: report.Clears, Detail: "Simulated: the kubelet admits the recreated pod with this edit, and the finding is gone."}
 			})
@@ -53,17 +54,17 @@ func makeRoomFirst(setting report.Remedy) report.Remedy {
 }
 
 func wouldBeRejected(reason string) *report.Check {
-	return &report.Check{Outcome: report.Fails, Reason: managers.PodWouldBeRejected, Detail: "With this edit the node would reject the recreated pod as it is now: " + reason + "."}
+	return &report.Check{Outcome: report.Fails, Reason: nodefix.PodWouldBeRejected, Detail: "With this edit the node would reject the recreated pod as it is now: " + reason + "."}
 }
 
 // recreate admits the pod again while the other pods keep their assignments. The check says why that failed.
 func recreate(n *managers.Node, pod *facts.Pod) (*facts.Pod, *report.Check) {
 	if n.FailsToStart() {
-		return nil, managers.NotChecked("CheckpointMustBeDeleted", "The kubelet starts with this edit only on a drained node without its checkpoint, so the placement is not predicted.")
+		return nil, nodefix.NotChecked("CheckpointMustBeDeleted", "The kubelet starts with this edit only on a drained node without its checkpoint, so the placement is not predicted.")
 	}
 	m, err := n.ReplayInput()
 	if err != nil || n.PodsErr != nil || len(n.UnknownDevices(pod.Object)) > 0 || !m.Budget.Spend(m.Config) {
-		return nil, managers.NotChecked(managers.ReplayUnavailable, "The pod's admission could not be replayed with this edit.")
+		return nil, nodefix.NotChecked(nodefix.ReplayUnavailable, "The pod's admission could not be replayed with this edit.")
 	}
 	var result node.Result
 	started, err := m.Without(pod.UID).Start()
@@ -72,7 +73,7 @@ func recreate(n *managers.Node, pod *facts.Pod) (*facts.Pod, *report.Check) {
 	}
 	switch {
 	case err != nil:
-		return nil, managers.NotChecked(managers.ReplayUnavailable, "The replay with this edit failed: "+check.Clip(err.Error())+".")
+		return nil, nodefix.NotChecked(nodefix.ReplayUnavailable, "The replay with this edit failed: "+check.Clip(err.Error())+".")
 	case !result.Admit:
 		return nil, wouldBeRejected(result.Reason)
 	}

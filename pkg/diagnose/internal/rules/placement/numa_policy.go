@@ -8,6 +8,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/alloc/history"
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -42,7 +43,7 @@ func (c *podView) onePlaceRemedies() []report.Remedy {
 		return nil
 	}
 	if c.host.insists() {
-		again := c.Restart(fmt.Sprintf("Recreate the pod once one NUMA node has enough free capacity. Until then, policy %s would reject it.", c.Config.TopologyManagerPolicy))
+		again := fix.Restart(c.Pod, fmt.Sprintf("Recreate the pod once one NUMA node has enough free capacity. Until then, policy %s would reject it.", c.Config.TopologyManagerPolicy))
 		again.Warn(report.CautionAvailability, "Without enough free capacity the pod is rejected, and its controller recreates it in a loop.")
 		return []report.Remedy{again}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -175,7 +176,7 @@ func (c *podView) fewerCPUs(k managers.Pinned, most int) []report.Remedy {
 		return []report.Remedy{{Summary: "Reserve fewer CPUs. No NUMA node has an unreserved CPU."}}
 	}
 	cpus := corev1.ResourceList{corev1.ResourceCPU: *resource.NewQuantity(int64(most), resource.DecimalSI)}
-	fewer := c.Shrink(k.Name, summary, cpus)
+	fewer := fix.Shrink(c.Pod, k.Name, summary, cpus)
 	fewer.Warn(report.CautionSideEffect, "Fewer CPUs can cost more than remote memory does. A machine type with larger NUMA nodes avoids both.")
 	return []report.Remedy{c.largerNode(check.Plural(k.CPUs.Size(), "CPU")), fewer}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -156,7 +157,7 @@ func (c *podView) differsFinding(s history.Step) report.Finding {
 		f.Summary += fmt.Sprintf(" The topology hints for %s are unknown.", check.Join(unknown))
 		c.managers.NoteDeviceGaps(unknown)
 	}
-	again := c.Restart("Recreate the pod, so that the kubelet places it with the current settings.")
+	again := fix.Restart(c.Pod, "Recreate the pod, so that the kubelet places it with the current settings.")
 	again.Effect = "Checkpointed assignments do not change when the policy, an option, the reservation or the version changes, or when CPUs go offline."
 	if why := c.whyLost(); why != "" && s.Verdict == history.Never && len(s.Recorded) == 0 {
 		again.Summary = fmt.Sprintf("Recreate the pod and upgrade the kubelet: %s.", why)

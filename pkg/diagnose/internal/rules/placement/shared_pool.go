@@ -13,6 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -73,7 +74,7 @@ func (c *podView) toOwnCPUs(f *report.Finding, k facts.Container) {
 		if guaranteed && whole.Value() > 0 {
 			amount := corev1.ResourceList{corev1.ResourceCPU: *whole}
 			f.Headline = fmt.Sprintf("no exclusive CPUs: requests.cpu %s is not an integer", request)
-			f.Remedies = []report.Remedy{c.Recreate(k.Name, wish+"request a whole number of CPUs.", amount, amount)}
+			f.Remedies = []report.Remedy{fix.Recreate(c.Pod, k.Name, wish+"request a whole number of CPUs.", amount, amount)}
 		}
 	case report.SharedPolicyNone:
 		if guaranteed && alloc.IsWhole(*request) {
@@ -206,7 +207,7 @@ func (c *podView) guaranteedRemedies(offenders []alloc.Offender) []report.Remedy
 	}
 	switch {
 	case known:
-		r = c.Recreate(name, fmt.Sprintf("Raise the requests of %s to its limits.", name), amounts, amounts)
+		r = fix.Recreate(c.Pod, name, fmt.Sprintf("Raise the requests of %s to its limits.", name), amounts, amounts)
 	case name != "" && !slices.ContainsFunc(offenders, func(o alloc.Offender) bool { return o.Container != name }):
 		r.Summary = fmt.Sprintf("Set CPU and memory limits on %s, with equal requests. The amounts it needs are unknown.", name)
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -67,7 +68,7 @@ func smtSiblingShared(c *podView) []report.Finding {
 func (c *podView) wholeCoreRemedies() []report.Remedy {
 	caution := "With full-pcpus-only, a request that is not a multiple of the threads per core is rejected."
 	if c.ConfigErr == nil && c.Config.CPUManagerPolicyOptions[cpumanager.FullPCPUsOnly] == "true" {
-		again := c.Restart("Request whole cores and recreate the pod. full-pcpus-only=true is set, but applies only to pods admitted since.")
+		again := fix.Restart(c.Pod, "Request whole cores and recreate the pod. full-pcpus-only=true is set, but applies only to pods admitted since.")
 		again.Warn(report.CautionSideEffect, caution)
 		return []report.Remedy{again}
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/alloc/topology"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -63,7 +64,7 @@ func uncoreCacheSplit(c *podView) []report.Finding {
 			}
 		}
 		if len(f.Remedies) == 0 {
-			f.Remedies = []report.Remedy{c.Restart("Recreate the pod when more CPUs are free. The kubelet can assign a whole cache only if one is free.")}
+			f.Remedies = []report.Remedy{fix.Restart(c.Pod, "Recreate the pod when more CPUs are free. The kubelet can assign a whole cache only if one is free.")}
 		}
 		out = append(out, f)
 	}

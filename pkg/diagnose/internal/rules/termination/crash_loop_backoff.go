@@ -13,6 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/exits"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/nodepressure"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -80,7 +81,7 @@ func backOffTimes(c *facts.Pod, f *report.Finding, k facts.Container, rule kubel
 	if ranBefore(c, k) {
 		f.Reason, f.ShortFix = "InitContainerRerun", "recreate the pod"
 		f.Headline = "a completed init container is rerun while the app containers are running"
-		anew := c.Remake("Recreate the pod, and exclude Kubernetes containers from node cleanup such as docker system prune. Old kubelets rerun an init container that was deleted.")
+		anew := fix.Remake(c, "Recreate the pod, and exclude Kubernetes containers from node cleanup such as docker system prune. Old kubelets rerun an init container that was deleted.")
 		f.Remedies = []report.Remedy{anew}
 	}
 	if hook, failed := exits.HookFailed(c, k); failed && end != nil && end.ExitCode != exits.SIGKILL {
@@ -99,13 +100,13 @@ func backOffTimes(c *facts.Pod, f *report.Finding, k facts.Container, rule kubel
 			f.Headline = fmt.Sprintf("terminated by %s (exit code %d), %s", signal.Name, end.ExitCode, restarts)
 		}
 		advice := afterEnd(c, f, k, end, "Check the log for the cause of the exit.")
-		f.Remedies = []report.Remedy{c.LastLog(k.Name, advice)}
+		f.Remedies = []report.Remedy{fix.LastLog(c, k.Name, advice)}
 		if said := lastLine(end.Message); said != "" {
 			f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(said)), {Name: "exited", Text: fmt.Sprintf("code %d, %s", end.ExitCode, restarts)}}
 		}
 		if shell, ok := shellCodes[end.ExitCode]; ok {
 			f.Headline = fmt.Sprintf("%s (exit code %d), %s", shell.said, end.ExitCode, restarts)
-			f.Remedies = []report.Remedy{c.LastLog(k.Name, shell.fix)}
+			f.Remedies = []report.Remedy{fix.LastLog(c, k.Name, shell.fix)}
 		}
 		// Sooner than a probe or a stop could have ended it, or without a probe that could.
 		const own = 10 * time.Second

@@ -11,6 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/exits"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memcg"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/profile"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -63,7 +64,7 @@ func crashedBySignal(c *facts.Pod) []report.Finding {
 		f.Reason, f.Past = report.Reason(signal.Name), recovered(c, k)
 		f.Headline = fmt.Sprintf("crashed with %s (exit code %d)", signal.Name, end.ExitCode)
 		f.Figures = append([]report.Figure{report.FigureCause.Row(crash.means)}, exits.Figures(c, k, "crashed", "")...)
-		f.Remedies = []report.Remedy{c.LastLog(k.Name, crash.fix)}
+		f.Remedies = []report.Remedy{fix.LastLog(c, k.Name, crash.fix)}
 		if end.ExitCode == exits.SIGBUS {
 			if a, full := memsize.DevShmFull(profile.Of(c, k)); full {
 				f.Cap(report.Likely)

@@ -11,6 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/exits"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -55,7 +56,7 @@ func endedByStatus(c *facts.Pod) []report.Finding {
 			remedy.Steps = change.Delete(change.Pod(c.Object.Namespace, c.Object.Name))
 			remedy.Warn(report.CautionDataLoss, "Deleting the pod also deletes its status and logs.")
 		} else if !facts.IsStatic(c.Object) {
-			remedy = c.Remake(remedy.Summary + " No controller recreates it.")
+			remedy = fix.Remake(c, remedy.Summary+" No controller recreates it.")
 		}
 	}
 	f.Remedies = []report.Remedy{remedy}

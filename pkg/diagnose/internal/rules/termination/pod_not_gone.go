@@ -16,8 +16,10 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/exits"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -62,7 +64,7 @@ func podNotGone(c *facts.Pod) []report.Finding {
 		f.Reason, f.ShortFix = "NodeRecovering", "wait"
 		f.Cap(report.Likely)
 		f.Headline = fmt.Sprintf("the node recovered %s ago and has not terminated the pod yet", check.Lasted(nodeBack(c)))
-		f.Remedies = []report.Remedy{{Summary: "Wait a few minutes while the kubelet cleans up pods deleted during the outage. If the pod remains, check the kubelet log.", Steps: c.ReadKubeletLog()}}
+		f.Remedies = []report.Remedy{{Summary: "Wait a few minutes while the kubelet cleans up pods deleted during the outage. If the pod remains, check the kubelet log.", Steps: nodefix.ReadKubeletLog(c.Node)}}
 	default:
 		f.Reason = "KubeletPending"
 		kubeletKeeps(c, &f)
@@ -145,8 +147,8 @@ func kubeletKeeps(c *facts.Pod, f *report.Finding) {
 	if words != "" {
 		f.Headline = check.Cut(facts.CauseIn(words), check.LongestHeadline)
 		f.Figures = append([]report.Figure{report.FigureMessage.Row(check.Clip(facts.CauseIn(words)))}, f.Figures...)
-		f.Remedies = []report.Remedy{{Summary: "Fix the error that the kubelet reports on the node. The kubelet retries automatically.", Steps: c.ReadKubeletLog()}}
-		if cause, known := c.Recognize(words, teardownErrors, facts.NetworkErrors, facts.RuntimeErrors); known {
+		f.Remedies = []report.Remedy{{Summary: "Fix the error that the kubelet reports on the node. The kubelet retries automatically.", Steps: nodefix.ReadKubeletLog(c.Node)}}
+		if cause, known := diagnosis.Recognize(c.Node, words, teardownErrors, diagnosis.NetworkErrors, diagnosis.RuntimeErrors); known {
 			cause.Describe(f)
 		}
 		return
@@ -156,7 +158,7 @@ func kubeletKeeps(c *facts.Pod, f *report.Finding) {
 	if !anyRuns(c) {
 		f.Headline = "the containers have exited, but the kubelet has not finished cleanup"
 	}
-	f.Remedies = []report.Remedy{{Summary: "Check the kubelet log for a stuck container, network teardown or volume unmount. If the log never mentions the pod, restart the kubelet.", Steps: c.ReadKubeletLog()}}
+	f.Remedies = []report.Remedy{{Summary: "Check the kubelet log for a stuck container, network teardown or volume unmount. If the log never mentions the pod, restart the kubelet.", Steps: nodefix.ReadKubeletLog(c.Node)}}
 }
 
 // ofFailure are lines of a kubelet that could not do something.

@@ -10,6 +10,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/exits"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/nodepressure"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -73,7 +74,7 @@ func programEnded(c *facts.Pod) []report.Finding {
 			f.Headline, advice = "the main process exits successfully (exit code 0) and is restarted", "Use a long-running command, or run the workload as a Job. If the process should keep running, check the log for why it exits."
 		}
 		advice = afterEnd(c, &f, k, end, advice)
-		f.Remedies = []report.Remedy{c.LastLog(k.Name, advice)}
+		f.Remedies = []report.Remedy{fix.LastLog(c, k.Name, advice)}
 		out = append(out, f)
 	}
 	return out

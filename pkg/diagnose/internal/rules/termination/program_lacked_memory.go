@@ -12,6 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/exits"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/profile"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
 	"github.com/noderes/kubectl-noderes/pkg/internal/program"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -72,10 +73,10 @@ func fixExhausted(c *facts.Pod, k facts.Container, said complaint, f *report.Fin
 		f.Figures = append(f.Figures, report.Figure{Name: "limit", Text: limit + " processes and threads per pod (the kubelet's podPidsLimit)"})
 		advice = "Raise podPidsLimit in the kubelet configuration, or start fewer threads. The container runtime may enforce an even lower limit."
 	}
-	f.Remedies = []report.Remedy{c.LastLog(k.Name, advice)}
+	f.Remedies = []report.Remedy{fix.LastLog(c, k.Name, advice)}
 	if limit := memsize.Bytes(k.Resources.Limits); said.Reason == "ChildKilled" && limit > 0 {
 		want := memsize.Resources(k.Resources, memsize.StepOn(c, limit))
-		f.Remedies = []report.Remedy{c.Change(k.Name, fmt.Sprintf("Raise limits.memory to %s, or start fewer processes at once. The kernel kills one of them when the limit is reached.", want.Limits.Memory()), want.Requests, want.Limits)}
+		f.Remedies = []report.Remedy{fix.Change(c, k.Name, fmt.Sprintf("Raise limits.memory to %s, or start fewer processes at once. The kernel kills one of them when the limit is reached.", want.Limits.Memory()), want.Requests, want.Limits)}
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/exits"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -54,7 +55,7 @@ func restartedByProbe(c *facts.Pod) []report.Finding {
 			f.Summary += " restartPolicy OnFailure treats exit code 0 as success, so the container was not restarted."
 		}
 		f.Figures = append(exits.Figures(c, k, "stopped", ""), p.Figure()...)
-		f.Remedies = []report.Remedy{c.LastLog(k.Name, p.Fix())}
+		f.Remedies = []report.Remedy{fix.LastLog(c, k.Name, p.Fix())}
 		f.Because = append(p.Evidence(), c.EndEvidence(k, "the resulting exit"))
 		out = append(out, f)
 	}
@@ -94,7 +95,7 @@ func stoppedAsBefore(c *facts.Pod, k facts.Container, p exits.ProbeFailure) repo
 	f.Reason, f.Explains = p.Reason, []report.Code{report.CrashLoopBackOff}
 	f.Headline = "most likely the " + p.Name() + " failed"
 	f.Figures = append(exits.Figures(c, k, "stopped", ""), p.Figure()...)
-	f.Remedies = []report.Remedy{c.LastLog(k.Name, p.Fix())}
+	f.Remedies = []report.Remedy{fix.LastLog(c, k.Name, p.Fix())}
 	return f
 }
 
@@ -115,7 +116,7 @@ func toldToStop(c *facts.Pod, k facts.Container, end *corev1.ContainerStateTermi
 		return f
 	}
 	f.Headline = "SIGTERM (exit code 143) from an unknown sender"
-	f.Remedies = []report.Remedy{c.LastLog(k.Name, "Check the log for what sent SIGTERM, such as another process in the container. It has no liveness or startup probe that could stop it.")}
+	f.Remedies = []report.Remedy{fix.LastLog(c, k.Name, "Check the log for what sent SIGTERM, such as another process in the container. It has no liveness or startup probe that could stop it.")}
 	for _, p := range []struct {
 		reason report.Reason
 		probe  *corev1.Probe
@@ -127,7 +128,7 @@ func toldToStop(c *facts.Pod, k facts.Container, end *corev1.ContainerStateTermi
 		name := exits.ProbeKind(p.reason)
 		f.Headline = fmt.Sprintf("most likely the %s probe failed and the kubelet sent SIGTERM", name)
 		f.Because = append(f.Because, c.PodField(fmt.Sprintf("%s.%sProbe.timeoutSeconds", k.Field("spec"), name), fmt.Sprint(max(p.probe.TimeoutSeconds, 1)), "the kubelet stops a single container when its probe fails"))
-		f.Remedies = []report.Remedy{c.LastLog(k.Name, "Check the log for slowness before the stop. After the next restart, the Unhealthy event shows the probe's result for an hour.")}
+		f.Remedies = []report.Remedy{fix.LastLog(c, k.Name, "Check the log for slowness before the stop. After the next restart, the Unhealthy event shows the probe's result for an hour.")}
 		return f
 	}
 	f.Reason, f.ShortFix = "UnknownSender", "check the log"

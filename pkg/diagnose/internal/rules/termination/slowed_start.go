@@ -8,6 +8,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/exits"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -78,7 +79,7 @@ func stillStarting(c *facts.Pod, k facts.Container, f *report.Finding, short *re
 	cause := report.FigureCause.Row(fmt.Sprintf("The probe allows %.0fs to start, and startup is CPU-bound: the container %s.", allowed.Seconds(), busy.Text))
 	f.Figures = slices.Concat([]report.Figure{cause}, report.Figures(p.Figure()).Without(report.FigureCPU), report.Figures(f.Figures).Without(report.FigureCPU, report.FigureProbe, report.FigureUptime, report.FigureMessage, report.FigureTimeout))
 	f.Because = append(f.Because, busy.Evidence...)
-	first := []report.Remedy{p.MoreTime(c, k)}
+	first := []report.Remedy{fix.MoreTime(p, c, k)}
 	f.Key, f.ShortFix = "SlowStart", "allow more time to start"
 	switch {
 	case f.Code != report.ProbeFailing:

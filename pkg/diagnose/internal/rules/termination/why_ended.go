@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -80,9 +81,9 @@ func otherArchitecture(c *facts.Pod, k facts.Container) string {
 // afterEnd returns the fix for a program that exited by itself. If its termination message or its image
 // names the cause, that becomes the finding's reason and headline.
 func afterEnd(c *facts.Pod, f *report.Finding, k facts.Container, end *corev1.ContainerStateTerminated, otherwise string) string {
-	cause, known := c.Recognize(end.Message, programErrors)
+	cause, known := diagnosis.Recognize(c.Node, end.Message, programErrors)
 	if arch := otherArchitecture(c, k); !known && arch != "" {
-		known, cause = true, facts.Cause{Reason: "ExecFormatError", ShortFix: "build for the node's CPU",
+		known, cause = true, diagnosis.Cause{Reason: "ExecFormatError", ShortFix: "build for the node's CPU",
 			Headline: fmt.Sprintf("the image is built for %s, but the node is %s", arch, c.Node.Object.Status.NodeInfo.Architecture),
 			Remedy:   report.Remedy{Summary: "Use an image built for the node's architecture, or select matching nodes with kubernetes.io/arch."}}
 	}

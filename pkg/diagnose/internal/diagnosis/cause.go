@@ -1,0 +1,42 @@
+package diagnosis
+
+import (
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// Cause is what a message or an object says went wrong, with its fix.
+type Cause struct {
+	Reason                  report.Reason
+	Key, Headline, ShortFix string
+	// Confidence is the most that the evidence supports. Empty is no cap.
+	Confidence report.Confidence
+	Remedy     report.Remedy
+}
+
+// Describe makes the cause that of a finding, and its fix the finding's only remedy.
+func (c Cause) Describe(f *report.Finding) {
+	f.Reason, f.Key, f.Headline, f.ShortFix = c.Reason, c.Key, c.Headline, c.ShortFix
+	f.Remedies = []report.Remedy{c.Remedy}
+	if c.Confidence != "" {
+		f.Cap(c.Confidence)
+	}
+}
+
+// CauseOf is the cause that a matched signature stands for on this node.
+func CauseOf(n *facts.Node, m signatures.Match) Cause {
+	return Cause{Reason: m.Reason, Key: m.Key, Headline: m.Headline, ShortFix: m.ShortFix, Confidence: m.Confidence, Remedy: nodefix.RemedyFor(n, m)}
+}
+
+// Recognize returns the cause of a message by the first table that knows it.
+func Recognize(n *facts.Node, message string, tables ...*signatures.Table) (Cause, bool) {
+	message = facts.WithoutWarnings(message)
+	for _, table := range tables {
+		if m, ok := table.Match(message); ok {
+			return CauseOf(n, m), true
+		}
+	}
+	return Cause{}, false
+}

@@ -1,0 +1,75 @@
+package diagnosis
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
+)
+
+// DoubtConfig takes for likely what was proven by a configuration that only a file tells.
+func DoubtConfig(n *facts.Node, findings []report.Finding) {
+	if n.ConfigFile == "" {
+		return
+	}
+	for i, f := range findings {
+		for _, e := range f.Because {
+			if e.Source == n.ConfigSource() {
+				findings[i].Cap(report.Likely)
+			}
+		}
+	}
+}
+
+// CountOtherFailures adds to a finding the other pods of the workload that were OOM-killed or evicted, as far as the snapshot has them. A
+// controller replaces such pods, and each replacement counts from 0.
+func CountOtherFailures(c *facts.Pod, f *report.Finding) {
+	const mostFigures = 4
+	if c.Snap == nil || metav1.GetControllerOfNoCopy(c.Object) == nil {
+		return
+	}
+	of := workload.SubjectOf(&c.Object.ObjectMeta)
+	var killed, evicted int
+	for _, p := range c.Snap.Replicas(of) {
+		switch {
+		case p.Name == c.Object.Name:
+		case p.Status.Reason == facts.ReasonEvicted:
+			evicted++
+		case slices.ContainsFunc(facts.ContainersOf(p), func(k facts.Container) bool { return k.End() != nil && k.End().Reason == facts.ReasonOOMKilled }):
+			killed++
+		}
+	}
+	var parts []string
+	if killed > 0 {
+		parts = append(parts, check.Plural(killed, "more pod")+" OOMKilled")
+	}
+	if evicted > 0 {
+		parts = append(parts, check.Plural(evicted, "more pod")+" evicted")
+	}
+	if len(parts) == 0 {
+		return
+	}
+	text := fmt.Sprintf("at least %s in %s %s", check.Join(parts), of.Kind, of.Name)
+	if f.Summary += " " + text + "."; len(f.Figures) < mostFigures {
+		f.Figures = append(f.Figures, report.FigureOthers.Row(text))
+	}
+}
+
+// MarkAge says in a finding about the node how long ago it last happened, from a day on. After a week it is no trouble of today's.
+func MarkAge(n *facts.Node, f *report.Finding, last time.Time) {
+	const day = 24 * time.Hour
+	age := n.At.Sub(last)
+	if last.IsZero() || age < day {
+		return
+	}
+	f.Past, f.Headline = true, check.Headline(fmt.Sprintf("%d d ago: %s", age/day, f.Headline))
+	if age > 7*day {
+		f.Severity = report.Info
+	}
+}

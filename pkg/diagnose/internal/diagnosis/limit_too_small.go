@@ -1,0 +1,49 @@
+package diagnosis
+
+import (
+	"fmt"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// enoughToStart is the limit to propose.
+const enoughToStart = "64Mi"
+
+// LimitTooSmall explains by a message of the runtime a container, or the sandbox for "", that cannot be made within its memory limit.
+func LimitTooSmall(c *facts.Pod, container, message string, f *report.Finding) bool {
+	if !facts.KilledAtStart(message) {
+		return false
+	}
+	var smallest facts.Container
+	var limit resource.Quantity
+	for _, k := range c.Containers() {
+		has := k.Resources.Limits.Memory()
+		if (container == "" || k.Name == container) && !has.IsZero() && (limit.IsZero() || has.Cmp(limit) < 0) {
+			smallest, limit = k, *has
+		}
+	}
+	if limit.IsZero() || limit.Value() >= facts.NeededToStart {
+		return false // what else kills a start is told by the runtime's own words
+	}
+	f.Cap(report.Likely)
+	f.Reason, f.Key, f.ShortFix = "MemoryLimitTooSmall", "", "raise limits.memory"
+	written := limit.String()
+	if strings.HasSuffix(written, "m") && limit.Value() >= 1024 { // thousandths of a byte look like a large limit
+		written = check.Bytes(uint64(limit.Value()))
+	}
+	f.Headline = fmt.Sprintf("limits.memory: %s is too small for the runtime to start the container", written)
+	f.Because = append(f.Because, c.PodField(smallest.Field("spec")+".resources.limits.memory", limit.String(), "the runtime's init process and hooks run within this limit"))
+	f.Remedies = []report.Remedy{fix.Change(c, smallest.Name, "Raise limits.memory to "+enoughToStart+" or more. The runtime starts the container within this limit.", nil, corev1.ResourceList{corev1.ResourceMemory: resource.MustParse(enoughToStart)})}
+	if milli := limit.MilliValue(); milli >= facts.NeededToStart>>20 && milli <= 1<<17 && strings.HasSuffix(limit.String(), "m") {
+		meant := *resource.NewQuantity(milli<<20, resource.BinarySI)
+		f.Remedies = []report.Remedy{fix.Change(c, smallest.Name, fmt.Sprintf("Set the limit to %s. The suffix m means thousandths of a byte.", &meant), nil, corev1.ResourceList{corev1.ResourceMemory: meant})}
+	}
+	return true
+}

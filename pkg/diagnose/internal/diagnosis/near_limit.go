@@ -1,0 +1,49 @@
+package diagnosis
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/inuse"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// NearLimitFinding is the finding for a measurement that is near its limit, without a cause or a fix. who is "container app" or
+// "the pod's cgroup".
+func NearLimitFinding(m inuse.Memory, subject report.Subject, who string) (report.Finding, bool) {
+	if m.NearLimit() != facts.Yes {
+		return report.Finding{}, false
+	}
+	held, share := m.Held-m.Swappable, min(m.Share(), 1)
+	left := check.Bytes(m.Limit - min(held, m.Limit))
+	kind, amount := "unreclaimable", check.BothBytes(held)
+	headline := left + " of memory remains before an OOM kill"
+	switch {
+	case m.Basis == inuse.PartlyUnreclaimable:
+		amount = "at least " + amount
+	case m.Basis == inuse.Anonymous && m.Shared > 0:
+		kind = "anonymous memory and tmpfs"
+	case m.Basis == inuse.Anonymous:
+		kind = "anonymous memory"
+	case m.Basis == inuse.WorkingSet:
+		kind, headline = "in use, possibly including page cache", "memory usage is close to the limit"
+	}
+	verb := "uses"
+	if !m.Until.IsZero() {
+		verb, headline = "peaked at", fmt.Sprintf("memory usage peaked at %s of the limit", check.Percent(share))
+	}
+	because := m.HeldBecause
+	if because == nil {
+		because = m.Because
+	}
+	f := report.NewFinding(report.MemoryNearLimit, m.Most, subject, fmt.Sprintf("%s %s %s, %s of its limit of %s. That is %s.",
+		check.Sentence(who), verb, amount, check.Percent(share), check.BothBytes(m.Limit), kind))
+	f.Because = append(append(f.Because, m.LimitBecause...), because...)
+	f.Headline, f.Harm = headline, share
+	f.Arithmetic = strings.TrimPrefix(fmt.Sprintf("%s; %d / %d = %s", m.Arithmetic, held, m.Limit, check.Percent(m.Share())), "; ")
+	f.Figures = []report.Figure{{Name: "memory", Share: &share, Text: memsize.PartOf(held, m.Limit) + " now (" + kind + ")"}}
+	return f, true
+}

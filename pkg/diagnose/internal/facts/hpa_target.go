@@ -1,0 +1,67 @@
+package facts
+
+import (
+	autoscalingv2 "k8s.io/api/autoscaling/v2"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+)
+
+// HPAOf is the HorizontalPodAutoscaler of a workload, nil if none was read.
+func HPAOf(s *snapshot.Snapshot, o change.Object) *autoscalingv2.HorizontalPodAutoscaler {
+	all, _ := s.HorizontalPodAutoscalers()
+	for i := range all {
+		if target := all[i].Spec.ScaleTargetRef; all[i].Namespace == o.Namespace && target.Kind == o.Kind && target.Name == o.Name {
+			return &all[i]
+		}
+	}
+	return nil
+}
+
+// utilizationTarget is a metric of an HPA that is relative to the request of a container, or of the whole pod.
+type utilizationTarget struct {
+	Resource  corev1.ResourceName
+	container string
+	Percent   int32
+}
+
+func UtilizationTargets(hpa *autoscalingv2.HorizontalPodAutoscaler) (out []utilizationTarget) {
+	if len(hpa.Spec.Metrics) == 0 {
+		return []utilizationTarget{{Resource: corev1.ResourceCPU, Percent: 80}} // the API server's default
+	}
+	for _, m := range hpa.Spec.Metrics {
+		if r := m.Resource; r != nil && r.Target.AverageUtilization != nil {
+			out = append(out, utilizationTarget{r.Name, "", *r.Target.AverageUtilization})
+		}
+		if r := m.ContainerResource; r != nil && r.Target.AverageUtilization != nil {
+			out = append(out, utilizationTarget{r.Name, r.Container, *r.Target.AverageUtilization})
+		}
+	}
+	return out
+}
+
+// ScalingPoint is the usage of a pod at the target, in whole millicores or MiB. It is 0 if a request is missing, which stops the HPA.
+func (t utilizationTarget) ScalingPoint(pod *corev1.Pod) int64 {
+	return int64(min(float64(t.request(pod))*float64(t.Percent)/100, 1<<60)) / RoundingUnit(t.Resource) * RoundingUnit(t.Resource)
+}
+
+// request is what the target is a percentage of, in millicores or bytes. It is 0 if a container has none.
+func (t utilizationTarget) request(pod *corev1.Pod) int64 {
+	request := check.CountedAmount(t.Resource, PodLevel(&pod.Spec).Requests[t.Resource])
+	if request == 0 || t.container != "" {
+		request = 0
+		for _, k := range ContainersOf(pod) {
+			if k.Init && !k.Sidecar || t.container != "" && k.Name != t.container {
+				continue
+			}
+			q, set := k.Resources.Requests[t.Resource]
+			if !set {
+				return 0
+			}
+			request += check.CountedAmount(t.Resource, q)
+		}
+	}
+	return request
+}

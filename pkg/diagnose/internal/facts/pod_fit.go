@@ -1,0 +1,95 @@
+package facts
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+)
+
+// Unrequested is what no pod on the pod's node requests of a resource, in thousandths for CPU. A second replica of that size fits
+// beside this one during a rollout.
+func (c *Pod) Unrequested(name corev1.ResourceName) (int64, bool) {
+	fit, known := c.FitOn(c.Node.Object)
+	if !known || c.OnFargate() {
+		return 0, false
+	}
+	return max(fit.Free(name), 0), true
+}
+
+// CandidateNodes are the nodes that the pod may be scheduled to, its present one first.
+func (c *Pod) CandidateNodes(pod *corev1.Pod, pinned bool) []*corev1.Node {
+	var out []*corev1.Node
+	if own := c.Node.Object; own != nil && (pinned || Eligible(pod, own)) {
+		out = append(out, own)
+	}
+	if pinned {
+		return out
+	}
+	nodes, _ := c.Snap.Nodes()
+	for i := range nodes {
+		if n := &nodes[i]; n.Name != c.Node.Name && Eligible(pod, n) {
+			out = append(out, n)
+		}
+	}
+	return out
+}
+
+// externalResources are the extended resources that the pod was scheduled with although its node does not advertise them.
+// A scheduler extender or a DRA driver provides those.
+var externalResources = OfPod(func(c *Pod) (out []corev1.ResourceName) {
+	if c.Node.Object == nil {
+		return nil
+	}
+	for name := range SchedulerRequests(c.Object) {
+		if _, advertised := c.Node.Object.Status.Allocatable[name]; !advertised && IsDevice(name) {
+			out = append(out, name)
+		}
+	}
+	return out
+})
+
+// FitOn is a node's fit once some pods are gone. known is false if its allocatable or its pods were not read.
+func (c *Pod) FitOn(node *corev1.Node, gone ...*corev1.Pod) (fit Fit, known bool) {
+	if node == nil || node.Status.Allocatable.Memory().IsZero() || node.Status.Allocatable.Cpu().IsZero() {
+		return Fit{}, false
+	}
+	pods, err := c.Pods, c.PodsErr
+	if node.Name != c.Node.Name {
+		pods, err = c.Snap.PodsOf(node.Name)
+		err = cmp.Or(err, c.Snap.Partial("nodes/"+node.Name+"/pods.json"), c.Snap.Partial("cluster/pods.json"))
+	}
+	if err != nil {
+		return Fit{}, false
+	}
+	fits := fitsOf(c.Node)
+	all, counted := fits[node.Name]
+	if !counted {
+		var active []*corev1.Pod
+		for i := range pods {
+			if Active(&pods[i]) {
+				active = append(active, &pods[i])
+			}
+		}
+		all = SchedulerFit(node, active)
+		fits[node.Name] = all
+	}
+	fit = all
+	fit.Pods, fit.Used, fit.external = nil, maps.Clone(all.Used), externalResources(c)
+	for _, p := range all.Pods {
+		if !slices.ContainsFunc(gone, func(g *corev1.Pod) bool { return g.Name == p.Name && g.Namespace == p.Namespace }) {
+			fit.Pods = append(fit.Pods, p)
+			continue
+		}
+		for name, q := range SchedulerRequests(p) {
+			fit.Used[name] = max(0, fit.Used[name]-check.CountedAmount(name, q))
+		}
+	}
+	return fit, true
+}
+
+// fitsOf keeps the summed requests of each node, which every fix of every pod on a node asks for.
+var fitsOf = OfNode(func(*Node) map[string]Fit { return map[string]Fit{} })

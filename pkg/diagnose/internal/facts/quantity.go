@@ -1,0 +1,34 @@
+package facts
+
+import (
+	"math"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+)
+
+// RoundingUnit is the step in which a proposed amount is rounded, in the unit of [check.CountedAmount].
+func RoundingUnit(name corev1.ResourceName) int64 {
+	if name == corev1.ResourceMemory || name == corev1.ResourceEphemeralStorage {
+		return 1 << 20
+	}
+	return 1
+}
+
+// Quantity is the inverse of [check.CountedAmount].
+func Quantity(name corev1.ResourceName, amount int64) resource.Quantity {
+	if name == corev1.ResourceCPU {
+		return *resource.NewMilliQuantity(amount, resource.DecimalSI)
+	}
+	return *resource.NewQuantity(amount, resource.BinarySI)
+}
+
+// RoundedUp turns cores or bytes into whole millicores or MiB.
+func RoundedUp(name corev1.ResourceName, value float64) resource.Quantity {
+	if name == corev1.ResourceCPU {
+		value *= 1000
+	}
+	const noise = 1e-9 // of the floating-point product
+	steps := math.Ceil(min(value, 1<<60)/float64(RoundingUnit(name)) - noise)
+	return Quantity(name, int64(steps)*RoundingUnit(name))
+}

@@ -1,0 +1,282 @@
+package fix
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"sort"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/policy"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// CheckChange records the outcome of a remedy of [Pod.Change] or its kin. If that remedy does not pass, what would comes
+// before it: the largest values that are accepted, and the same values with a raised LimitRange or ResourceQuota.
+// Other remedies are returned as they are.
+func CheckChange(r report.Remedy, kubelet Kubelet) []report.Remedy {
+	in, ok := r.Intent.(*intent)
+	r.Intent = nil
+	if !ok || in.pod.Snap == nil {
+		return []report.Remedy{r}
+	}
+	first := in.judge(kubelet)
+	if first.plan.delivery == unknownDelivery {
+		if first.unchecked != nil {
+			r.Check = first.outcome(r.Check)
+		}
+		return []report.Remedy{r}
+	}
+	return append(adjuster{kubelet}.alternatives(r, first), first.recorded(r))
+}
+
+// alternatives are the remedies that pass where the one that a rule asked for does not, the better first.
+func (a adjuster) alternatives(asked report.Remedy, first verdict) []report.Remedy {
+	v, bound := a.settle(first)
+	var out []report.Remedy
+	if v.rejected == nil && bound != nil {
+		out = append(out, v.adjusted(bound))
+	}
+	fullSize := v.rejected == nil && equality.Semantic.DeepEqual(v.intent.want, first.intent.want)
+	if fullSize || first.rejected == nil {
+		return out
+	}
+	raising, mayEdit, ok := a.raisingPolicy(asked, first)
+	switch {
+	case !ok && len(out) == 0:
+		return []report.Remedy{{Summary: v.precondition()}}
+	case !ok:
+		return out
+	case len(out) == 0 || mayEdit && !v.doubles(bound):
+		return append([]report.Remedy{raising}, out...)
+	}
+	_, _, wanted := first.intent.raises(bound.Resource)
+	amount := facts.Quantity(bound.Resource, wanted)
+	out[0].Summary = check.Sentences(out[0].Summary, fmt.Sprintf("If that is not enough, %s and set %s.", raising.Short, &amount))
+	return append(out, raising)
+}
+
+// adjusted is the remedy of a verdict that differs from what the rule asked for, because of a bound.
+func (v verdict) adjusted(bound *policy.Violation) report.Remedy {
+	r := v.plan.remedy() // what the rule added is about the values that it asked for
+	r.Short = v.intent.shortFix(v.plan)
+	if r = v.recorded(r); r.Check.Outcome == report.Admissible {
+		r.Check.Reason, r.Check.Detail = bound.Reason, check.Sentences(r.Check.Detail, "Adjusted: "+bound.String()+".")
+	}
+	return r
+}
+
+// recorded is the remedy with the verdict as its check. It has no command if that would do harm.
+func (v verdict) recorded(r report.Remedy) report.Remedy {
+	if v.rejected != nil {
+		return report.Remedy{Summary: r.Summary, Check: &report.Check{Outcome: report.Fails, Reason: v.rejected.Reason, Detail: sentence(v.rejected)}}
+	}
+	r.Summary = check.Sentences(r.Summary, v.qosChange())
+	if v.unplaced != nil {
+		needs := "another"
+		if v.tooLarge {
+			needs = "a larger"
+		}
+		r.Summary = check.Sentences(r.Summary, fmt.Sprintf("The new pod needs %s node: %s.", needs, v.unplaced))
+		v.unchecked = notChecked(NeedsAnotherNode, "The new pod fits on none of the nodes that were read.")
+		if (!v.oldStays || v.tooLarge) && !provisioned(v.intent.pod) {
+			// The command would remove the old pod for one that may stay Pending, or start a rollout that cannot finish.
+			r.Summary = check.Sentences(r.Summary, fmt.Sprintf("Once there is one, set %s.", v.intent.want))
+			r.Steps = r.Steps.Manual()
+		}
+	}
+	r.Check = v.outcome(r.Check)
+	return check.Spelled(v.withEffects(r))
+}
+
+// outcome is the check of a pod that nothing rejects. byRule is what the rule's own replay found, nil if it ran none: a cure
+// that it simulated on this node stays one, whatever else could not be checked.
+func (v verdict) outcome(byRule *report.Check) *report.Check {
+	out := *cmp.Or(v.unchecked, &report.Check{Outcome: report.Admissible})
+	if v.intent.shrinks {
+		out = *notChecked(report.NotSimulated, "Whether the application works with less is not known.")
+	}
+	out.Passed = v.passed
+	if byRule != nil && byRule.Outcome == report.Clears && v.unplaced == nil && !v.notReplayed {
+		out.Outcome = report.Clears
+		for _, name := range byRule.Passed {
+			if !slices.Contains(out.Passed, name) {
+				out.Passed = append(slices.Clip(out.Passed), name)
+			}
+		}
+	}
+	if out.Outcome != report.NotChecked {
+		out.Detail = check.Sentences(report.PassedText(out.Passed), out.Detail)
+	}
+	return &out
+}
+
+// provisioned reports whether Karpenter or Fargate manages the pod's node, and so adds one for a pod that fits nowhere.
+func provisioned(c *facts.Pod) bool {
+	return c.OnFargate() || c.Node.Object != nil && c.Node.Object.Labels[karpenter.NodePoolLabel] != ""
+}
+
+// precondition says what has to change before a rejected fix can pass.
+func (v verdict) precondition() string {
+	next := "recreate the pod"
+	if !v.plan.applies.Empty() {
+		next = "set " + v.plan.applies.String()
+	}
+	first := "Change that first"
+	switch v.rejected.Reason {
+	case NodeAllocatable, HostPortInUse, PodAntiAffinity, KubeletRejects:
+		first = "Free resources on that node or use another"
+	case policy.QuotaExceeded:
+		first = "Raise the quota first"
+	}
+	if v.intent.want.Empty() {
+		return check.Sentences(v.intent.summary, "A new pod would be rejected now:", v.rejected.String()+".")
+	}
+	return fmt.Sprintf("%s %s, then %s.", sentence(v.rejected), first, next)
+}
+
+// adjuster looks for the nearest fix that is accepted.
+type adjuster struct{ kubelet Kubelet }
+
+// settle returns the verdict of the fix to show, and the violation that made it differ from the first, nil if it does not.
+func (a adjuster) settle(first verdict) (verdict, *policy.Violation) {
+	v, bound := a.withRatio(first), first.rejected
+	if v.rejected != nil {
+		accepted, ok := a.accepted(v)
+		if !ok {
+			return v, nil
+		}
+		v, bound = accepted, v.rejected
+	}
+	if v.unplaced != nil && !provisioned(v.intent.pod) {
+		if alone, ok := a.withoutCopy(v); ok && alone.rejected == nil && alone.unplaced == nil {
+			return alone, v.unplaced
+		}
+		// Another node may have more, so a lower value is preferred only if it is most of the way, or if the command would be withheld.
+		share := 0.0
+		if v.oldStays && !v.tooLarge {
+			share = 0.5
+		}
+		if placed, ok := a.lower(v, v.unplaced, share, func(v verdict) *policy.Violation { return cmp.Or(v.rejected, v.unplaced) }); ok {
+			return placed, v.unplaced
+		}
+	}
+	return v, bound
+}
+
+// accepted tries the same values without a copy beside the old pod, then lower values.
+func (a adjuster) accepted(v verdict) (verdict, bool) {
+	attempts := []verdict{v}
+	if alone, ok := a.withoutCopy(v); ok {
+		if attempts = append(attempts, alone); alone.rejected == nil {
+			return alone, true
+		}
+	}
+	for _, attempt := range attempts {
+		if lowered, ok := a.lower(attempt, attempt.rejected, 0, func(v verdict) *policy.Violation { return v.rejected }); ok {
+			return lowered, true
+		}
+	}
+	return v, false
+}
+
+// withoutCopy is the fix with the old pod deleted first. ok is false if it has no copy beside a running pod.
+func (a adjuster) withoutCopy(v verdict) (alone verdict, ok bool) {
+	if v.plan.delivery != asCopy || !facts.Active(v.intent.pod.Object) {
+		return v, false
+	}
+	in := v.intent
+	in.noCopy = true
+	return a.withRatio(in.judge(a.kubelet)), true
+}
+
+// withRatio raises a request as far as a maxLimitRequestRatio demands for the new limit.
+func (a adjuster) withRatio(v verdict) verdict {
+	if v.rejected == nil || v.rejected.Reason != policy.LimitRangeRatio {
+		return v
+	}
+	in, name := v.intent, v.rejected.Resource
+	limit, changed := in.want.Own.Limits[name]
+	least, by := policy.LeastRequest(name, limit, policiesOf(in.pod).ranges)
+	if !changed || least == 0 {
+		return v
+	}
+	request := facts.RoundedUp(name, least)
+	in.want.Own.Requests = facts.Merged(in.want.Own.Requests, corev1.ResourceList{name: request})
+	in.summary += fmt.Sprintf(" LimitRange %s then requires a request of %s.", by, &request)
+	raised := in.judge(a.kubelet)
+	raised.intent = v.intent // lower values need another request
+	return raised
+}
+
+// lower finds the largest amount of the violated resource that is accepted. It must add a tenth to what the pod has, and a share
+// of the increase that was asked for: less is not worth a restart.
+func (a adjuster) lower(v verdict, bound *policy.Violation, share float64, violation func(verdict) *policy.Violation) (verdict, bool) {
+	in, name := v.intent, bound.Resource
+	kind, now, wanted := in.raises(name)
+	if in.newPod || wanted <= now {
+		return v, false
+	}
+	step := facts.RoundingUnit(name)
+	exclusive := name == corev1.ResourceCPU && now%1000 == 0 && wanted%1000 == 0 && v.result.Status.QOSClass == corev1.PodQOSGuaranteed && in.pod.Config.CPUManagerPolicy == "static"
+	if exclusive {
+		step = 1000 // a fraction would lose the exclusive CPUs
+	}
+	least := (now+max(now/10, int64(share*float64(wanted-now)), 1)-1)/step + 1
+	try := func(steps int64, by *policy.Violation) verdict {
+		lowered, amount := in, facts.Quantity(name, steps*step)
+		lowered.want = capped(in.want, corev1.ResourceList{name: amount})
+		lowered.summary = fmt.Sprintf("Raise %ss.%s to %s, the most that %s allows.", kind, name, &amount, by.By)
+		if len(in.want.Env) > 0 || in.want.Volume != "" { // these were sized for the full amount
+			return verdict{intent: lowered, rejected: by}
+		}
+		return a.withRatio(lowered.judge(a.kubelet))
+	}
+	// All bounds but the kubelet's are monotonic: with full-pcpus-only it admits 2 and 4 CPUs, but not 3.
+	gaps := func(by *policy.Violation) bool { return exclusive && by.Reason == KubeletRejects }
+	most := least - 1 + int64(sort.Search(int(max((wanted-1)/step-least+1, 0)), func(i int) bool {
+		by := violation(try(least+int64(i), bound))
+		if by != nil && !gaps(by) {
+			bound = by // the last one found is the tightest
+		}
+		return by != nil && !gaps(by)
+	}))
+	const mostReplays = 16
+	for steps := most; steps >= least && steps > most-mostReplays; steps-- {
+		lowered := try(steps, bound)
+		if violation(lowered) == nil {
+			return lowered, true
+		}
+		bound = violation(lowered)
+	}
+	return v, false
+}
+
+// raises is the limit, or else the request, that the intent sets for a resource, with the pod's present amount.
+func (in intent) raises(name corev1.ResourceName) (kind string, now, wanted int64) {
+	want, has := in.want.Pod, facts.PodLevel(&in.pod.Object.Spec)
+	if r := facts.ResourcesIn(&in.pod.Object.Spec, in.want.Container); r != nil && in.want.OfContainer() {
+		want, has = in.want.Own, *r
+	}
+	if q, ok := want.Limits[name]; ok {
+		return "limit", check.CountedAmount(name, has.Limits[name]), check.CountedAmount(name, q)
+	}
+	return "request", check.CountedAmount(name, has.Requests[name]), check.CountedAmount(name, want.Requests[name])
+}
+
+// capped lowers every amount of the change to a bound.
+func capped(want change.Resources, bounds corev1.ResourceList) change.Resources {
+	for _, list := range []*corev1.ResourceList{&want.Own.Requests, &want.Own.Limits, &want.Pod.Requests, &want.Pod.Limits} {
+		*list = facts.Merged(*list, nil)
+		for name := range facts.Above(*list, bounds) {
+			(*list)[name] = bounds[name]
+		}
+	}
+	return want
+}

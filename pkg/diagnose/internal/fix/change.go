@@ -1,0 +1,233 @@
+package fix
+
+import (
+	"fmt"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/alloc"
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// WholeSteps is what a proposed amount of memory is a multiple of, so that it is a size
+// that people write.
+const WholeSteps = 16 << 20
+
+// Change is the fix that gives a container these requests and limits. It edits the place that the pod's spec comes from, and has
+// the further steps by which the edit reaches the pod. Where no command can do that, it has the edit and says where to make it.
+// Summary says what the values rest on; [CheckChange] adds a remedy with lower ones if they are rejected.
+func Change(c *facts.Pod, container, summary string, requests, limits corev1.ResourceList) report.Remedy {
+	return intent{pod: c, want: containerChange(c, container, requests, limits), summary: summary}.remedy()
+}
+
+// ChangePod sets the resources that all containers of the pod share.
+func ChangePod(c *facts.Pod, summary string, requests, limits corev1.ResourceList) report.Remedy {
+	want := change.Resources{Pod: corev1.ResourceRequirements{Requests: withLimits(c, requests, limits), Limits: limits}}
+	return intent{pod: c, want: want, summary: summary}.remedy()
+}
+
+// ChangeVolume gives an emptyDir volume another sizeLimit.
+func ChangeVolume(c *facts.Pod, volume, summary string, size resource.Quantity) report.Remedy {
+	return intent{pod: c, want: change.Resources{Volume: volume, SizeLimit: size}, summary: summary}.remedy()
+}
+
+// Configure is Change for an edit that also, or only, sets environment variables or an emptyDir.
+func Configure(c *facts.Pod, summary string, want change.Resources) report.Remedy {
+	amounts := containerChange(c, want.Container, want.Own.Requests, want.Own.Limits)
+	want.Init, want.Own, want.Pod = amounts.Init, amounts.Own, amounts.Pod
+	return intent{pod: c, want: want, summary: summary}.remedy()
+}
+
+// Recreate is Change for what is decided when a pod is admitted: it never resizes in place, and its values are not lowered.
+func Recreate(c *facts.Pod, container, summary string, requests, limits corev1.ResourceList) report.Remedy {
+	return intent{pod: c, want: containerChange(c, container, requests, limits), summary: summary, newPod: true}.remedy()
+}
+
+// Shrink is Recreate with lower requests and limits for a pod that runs well. No check shows that its application works with
+// less, so the remedy never counts as checked, and keeps the place that its rule gives it.
+func Shrink(c *facts.Pod, container, summary string, amounts corev1.ResourceList) report.Remedy {
+	return intent{pod: c, want: containerChange(c, container, amounts, amounts), summary: summary, newPod: true, shrinks: true}.remedy()
+}
+
+// Restart recreates the pod unchanged, together with the others of its workload where a rollout does that.
+func Restart(c *facts.Pod, summary string) report.Remedy {
+	return intent{pod: c, summary: summary, newPod: true, allReplicas: true}.remedy()
+}
+
+// Remake recreates only this pod, unchanged.
+func Remake(c *facts.Pod, summary string) report.Remedy {
+	return intent{pod: c, summary: summary, newPod: true}.remedy()
+}
+
+func containerChange(c *facts.Pod, container string, requests, limits corev1.ResourceList) change.Resources {
+	k, _ := c.ContainerNamed(container)
+	// The API server rejects a request above its limit.
+	limits = facts.Merged(facts.Above(requests, k.Resources.Limits), limits)
+	if c.OnFargate() { // which sizes the machine by the requests alone
+		requests = facts.Merged(requests, limits)
+	}
+	want := change.Resources{Container: container, Init: k.Init, Own: corev1.ResourceRequirements{Requests: requests, Limits: limits}}
+	if shared := c.Object.Spec.Resources; shared != nil {
+		more := facts.Above(limits, shared.Limits)
+		want.Pod = corev1.ResourceRequirements{Requests: withLimits(c, facts.Above(requests, shared.Requests), more), Limits: more}
+	} else {
+		want.Own.Requests = withLimits(c, requests, limits)
+	}
+	return want
+}
+
+// withLimits keeps a Guaranteed pod Guaranteed: its requests follow its limits.
+func withLimits(c *facts.Pod, requests, limits corev1.ResourceList) corev1.ResourceList {
+	if alloc.QOSClass(c.Object, c.Rules) != corev1.PodQOSGuaranteed {
+		return requests
+	}
+	return facts.Merged(limits, requests)
+}
+
+// intent is what a rule asks for. It stays with the remedy, so that the check can plan again with other values.
+type intent struct {
+	pod     *facts.Pod
+	want    change.Resources // empty to recreate the pod as it is
+	summary string
+	short   string // the fix in a few words, if any
+	// newPod rules out an in-place resize, and noCopy a second pod beside a bare one.
+	newPod, noCopy       bool
+	allReplicas, shrinks bool
+	// ownRequest: the request must be written in the template, so that it does not default to the new limit.
+	ownRequest bool
+	// policies replace those of the namespace, for a fix that edits them too.
+	policies *policies
+}
+
+// delivery is how the fix produces a pod that has it.
+type delivery int
+
+const (
+	// unknownDelivery: a controller that is not modelled creates the pod.
+	unknownDelivery delivery = iota
+	inPlace
+	// asCopy: a second pod is created beside the first.
+	asCopy
+	// fromPodSpec: the pod is deleted, and created again from a spec that is taken to equal its own.
+	fromPodSpec
+	// fromTemplate: the pod's workload replaces this pod alone; byRollout: it replaces all of its pods.
+	fromTemplate
+	byRollout
+)
+
+// plan is a fix before it is checked.
+type plan struct {
+	summary  string
+	cautions report.Cautions
+	steps    change.Steps
+	delivery delivery
+	// applies is what the new pod gets beyond its template or spec.
+	applies change.Resources
+	// node is the one that a copy is bound to.
+	node string
+	// unchecked is why the result cannot be predicted, if it cannot.
+	unchecked *report.Check
+}
+
+func notChecked(reason report.Reason, format string, args ...any) *report.Check {
+	return &report.Check{Outcome: report.NotChecked, Reason: reason, Detail: fmt.Sprintf(format, args...)}
+}
+
+func (in intent) remedy() report.Remedy {
+	p := in.plan()
+	r := p.remedy()
+	r.Intent, r.Short = &in, in.shortFix(p)
+	return r
+}
+
+// shortFix names a change that differs from the usual fix of the findings that it is used for.
+func (in intent) shortFix(p plan) string {
+	switch want := in.want; {
+	case !want.Empty() && p.delivery == fromTemplate && p.applies.Empty():
+		return "recreate the pod"
+	case want.NoLimit == corev1.ResourceCPU:
+		return "remove the CPU limit"
+	case want.MountPath != "":
+		return "enlarge " + want.MountPath
+	}
+	return in.short
+}
+
+func (p plan) remedy() report.Remedy {
+	return check.Spelled(report.Remedy{Summary: p.summary, Steps: p.steps, Cautions: p.cautions})
+}
+
+// plan finds the place that the pod's spec comes from.
+func (in intent) plan() plan {
+	c := in.pod
+	if in.want.Empty() {
+		return in.unchanged()
+	}
+	if _, ok := c.ContainerNamed(in.want.Container); !ok && in.want.OfContainer() {
+		return plan{summary: in.summary, unchecked: notChecked(EditDoesNotApply, "The pod has no container %s.", in.want.Container)}
+	}
+	controller := metav1.GetControllerOfNoCopy(c.Object)
+	if machine := c.VirtualMachine(); machine != "" && in.want.OfContainer() {
+		return plan{summary: changeOfMachine(machine, in.want, in.summary), unchecked: unknownOwner(controller)}
+	}
+	if facts.IsStatic(c.Object) {
+		return plan{summary: in.setIn("the pod's manifest on node " + c.Object.Spec.NodeName),
+			unchecked: notChecked(StaticPod, "The kubelet creates a static pod from a file that was not read.")}
+	}
+	if where := facts.MadeBy(c.Object); where != "" {
+		return plan{summary: in.setIn(where + ", which creates each pod"), delivery: fromPodSpec, applies: in.want}
+	}
+	if controller == nil {
+		if where := c.Manager().Source("the pod"); where != "" {
+			edit := change.SetResources(change.Pod(c.Object.Namespace, c.Object.Name), in.want)
+			return plan{summary: in.pasteIn(where), steps: edit.InSource(), delivery: fromPodSpec, applies: in.want}
+		}
+		return in.barePod()
+	}
+	o := facts.WorkloadOf(c)
+	if o == nil {
+		return plan{summary: in.setIn(foreignOwner(c, controller)), unchecked: unknownOwner(controller)}
+	}
+	if by, ok := injectorOf(c, in.want.Container); ok {
+		return in.injectedBy(by, o)
+	}
+	if p, ok := in.autoscaled(o); ok {
+		return p
+	}
+	if o.Kind == "Job" {
+		return in.job(o)
+	}
+	return in.template(o)
+}
+
+// setIn is the summary of a fix that has no command.
+func (in intent) setIn(where string) string {
+	return fmt.Sprintf("%s Make this change in %s: %s.", in.summary, where, in.want)
+}
+
+// pasteIn is the summary of a fix whose edit is shown as YAML.
+func (in intent) pasteIn(where string) string {
+	return fmt.Sprintf("%s Make this change in %s.", in.summary, where)
+}
+
+// applyTo makes the change in a pod's spec.
+func applyTo(spec *corev1.PodSpec, want change.Resources) {
+	write := func(to *corev1.ResourceRequirements, from corev1.ResourceRequirements) {
+		to.Requests, to.Limits = facts.Merged(to.Requests, from.Requests), facts.Merged(to.Limits, from.Limits)
+	}
+	if want.OfPod() {
+		if spec.Resources == nil {
+			spec.Resources = &corev1.ResourceRequirements{}
+		}
+		write(spec.Resources, want.Pod)
+	}
+	if r := facts.ResourcesIn(spec, want.Container); r != nil {
+		write(r, want.Own)
+		delete(r.Limits, want.NoLimit)
+	}
+}

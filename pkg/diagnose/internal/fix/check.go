@@ -1,0 +1,192 @@
+package fix
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/alloc"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/policy"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// Reasons of the check of a resource change, beside those of package policy.
+const (
+	LimitRangeUnreadable    report.Reason = "LimitRangeUnreadable"
+	ResourceQuotaUnreadable report.Reason = "ResourceQuotaUnreadable"
+	OwnerUnreadable         report.Reason = "OwnerUnreadable"
+	NodeUnreadable          report.Reason = "NodeUnreadable"
+	KubeletStateUnreadable  report.Reason = "KubeletStateUnreadable"
+	UnknownOwner            report.Reason = "UnknownOwner"
+	StaticPod               report.Reason = "StaticPod"
+	EditDoesNotApply        report.Reason = "EditDoesNotApply"
+	PodDiffersFromTemplate  report.Reason = "PodDiffersFromTemplate"
+	NeedsAnotherNode        report.Reason = "NeedsAnotherNode"
+	NodeAllocatable         report.Reason = "NodeAllocatable"
+	HostPortInUse           report.Reason = "HostPortInUse"
+	PodAntiAffinity         report.Reason = "PodAntiAffinity"
+	KubeletRejects          report.Reason = "KubeletRejects"
+)
+
+// Kubelet replays the CPU, Memory and Topology Manager of a node for a new pod, after another was deleted (nil for none).
+// It returns the reason of a rejection, "" if the pod is admitted.
+type Kubelet func(n *facts.Node, pod, deleted *corev1.Pod) (rejection string, err error)
+
+// verdict is what becomes of the pod that a fix produces.
+type verdict struct {
+	intent intent
+	plan   plan
+	result *corev1.Pod
+	// rejected is certain. unplaced says only that none of the nodes that were read can take the pod.
+	rejected, unplaced *policy.Violation
+	// oldStays: the old pod is not lost if the new one never starts.
+	oldStays bool
+	// tooLarge: none of those nodes could take it even if it ran only its daemons.
+	tooLarge bool
+	// notReplayed: a kubelet's managers may still reject the pod.
+	notReplayed bool
+	// passed are the checks that ran on data that was read, and accepted the pod.
+	passed    []report.CheckName
+	unchecked *report.Check
+}
+
+// judge predicts the pod that the fix produces, and passes it through admission, the scheduler's fit and the kubelet.
+func (in intent) judge(kubelet Kubelet) verdict {
+	c := in.pod
+	v := verdict{intent: in, plan: in.plan()}
+	if v.plan.delivery == unknownDelivery {
+		v.unchecked = v.plan.unchecked
+		return v
+	}
+	ns := policiesOf(c)
+	if in.policies != nil {
+		ns = *in.policies
+	}
+	v.lacks(ns.unread)
+	v.lacks(v.plan.unchecked)
+	v.result = resultOf(c, v.plan, ns.ranges)
+	r := replacement(c, v.plan, v.result)
+	v.oldStays = r.Surge || r.InPlace || !facts.Active(c.Object) || c.Object.Spec.NodeName == ""
+	if v.rejected = cmp.Or(policy.Validate(v.result), policy.LimitRanges(v.result, ns.ranges), policy.Quotas(r, ns.quotas)); v.rejected != nil {
+		return v
+	}
+	v.passed = slices.Clone(ns.read)
+	if c.OnFargate() { // the new pod gets a new node
+		v.rejected = beyondFargate(v.result)
+		return v
+	}
+	if v.plan.delivery == asCopy || facts.Grows(c.Object, v.result) || c.Object.Spec.NodeName == "" && !v.plan.applies.Empty() {
+		v.schedule(r.Surge)
+	}
+	if v.rejected == nil && v.unplaced == nil && (v.plan.delivery == asCopy || v.plan.delivery != inPlace && !in.want.Empty()) {
+		v.admit(kubelet)
+	}
+	return v
+}
+
+// lacks records why a check could not run. The first reason is the one that is reported.
+func (v *verdict) lacks(why *report.Check) {
+	switch {
+	case why == nil:
+	case v.unchecked == nil:
+		v.unchecked = new(*why)
+	default:
+		v.unchecked.Unrecorded = false
+	}
+}
+
+// resultOf is the new pod as the API server would store it. It starts from the old pod, which has the injected containers and
+// the overhead that a template lacks.
+func resultOf(c *facts.Pod, p plan, ranges []corev1.LimitRange) *corev1.Pod {
+	pod := &corev1.Pod{ObjectMeta: c.Object.ObjectMeta, Spec: *c.Object.Spec.DeepCopy()}
+	pod.UID += "-new"
+	o := facts.WorkloadOf(c)
+	fromOwner := (p.delivery == fromTemplate || p.delivery == byRollout) && o != nil && o.Spec != nil
+	if fromOwner {
+		pod.Spec.Resources = o.Spec.Resources.DeepCopy()
+		for _, k := range slices.Concat(o.Spec.InitContainers, o.Spec.Containers) {
+			if r := facts.ResourcesIn(&pod.Spec, k.Name); r != nil {
+				*r = *k.Resources.DeepCopy()
+			}
+		}
+	}
+	applyTo(&pod.Spec, p.applies)
+	policy.Default(pod, ranges)
+	if fromOwner && c.Revision(o) != facts.OutdatedRevision {
+		// What the old pod has beyond its template came from admission, and comes again.
+		for _, k := range c.Containers() {
+			r := facts.ResourcesIn(&pod.Spec, k.Name)
+			r.Requests, r.Limits = facts.Merged(k.Resources.Requests, r.Requests), facts.Merged(k.Resources.Limits, r.Limits)
+			if k.Name == p.applies.Container {
+				delete(r.Limits, p.applies.NoLimit)
+			}
+		}
+	}
+	pod.Status.QOSClass = alloc.QOSClass(pod, c.Rules)
+	return pod
+}
+
+func replacement(c *facts.Pod, p plan, result *corev1.Pod) policy.Replacement {
+	old := &corev1.Pod{Spec: c.Object.Spec, Status: corev1.PodStatus{QOSClass: alloc.QOSClass(c.Object, c.Rules)}}
+	r := policy.Replacement{Old: old, New: result, Created: 1, InPlace: p.delivery == inPlace}
+	switch {
+	case p.delivery == byRollout:
+		if r.Created, r.Removed, r.Surge = rolloutCounts(facts.WorkloadOf(c)); r.Surge {
+			r.Removed, r.Recurs = r.Removed-1, true
+		}
+	case p.delivery == asCopy:
+		r.Surge = facts.Active(c.Object)
+	case facts.Active(c.Object):
+		r.Removed = 1
+	}
+	return r
+}
+
+// admit replays the kubelet of the pod's node. The scheduler does not know NUMA nodes or cores, so it may choose that node again.
+func (v *verdict) admit(kubelet Kubelet) {
+	c := v.intent.pod
+	if v.result.Status.QOSClass != corev1.PodQOSGuaranteed || c.Node.Name == "" || c.ConfigErr == nil && c.Config.CPUManagerPolicy != "static" && c.Config.MemoryManagerPolicy != "Static" {
+		return // its managers allocate nothing to this pod
+	}
+	deleted := c.Object
+	if v.plan.delivery == asCopy {
+		deleted = nil
+	}
+	if fit, known := c.FitOn(c.Node.Object, c.Object); known && len(facts.Filter(v.result, fit)) > 0 || v.plan.delivery == asCopy && v.plan.node == "" {
+		v.notReplayed = true
+		v.lacks(notChecked(KubeletStateUnreadable, "The new pod goes to another node, whose kubelet was not replayed."))
+		return
+	}
+	rejection, err := "", c.ConfigErr
+	if err == nil {
+		rejection, err = kubelet(c.Node, v.result, deleted)
+	}
+	if err != nil {
+		v.notReplayed = true
+		v.lacks(notChecked(KubeletStateUnreadable, "The kubelet of %s cannot be replayed without its configuration, topology, checkpoints and devices.", c.Node.Name))
+	} else if rejection != "" {
+		name := corev1.ResourceCPU
+		if _, cpu := facts.Merged(v.intent.want.Own.Requests, v.intent.want.Pod.Requests)[name]; !cpu {
+			name = corev1.ResourceMemory
+		}
+		v.rejected = &policy.Violation{Reason: KubeletRejects, Resource: name, By: "the kubelet of " + c.Node.Name, Detail: "would reject the pod with " + rejection}
+	} else {
+		v.passed = append(v.passed, report.CheckKubeletManagers)
+	}
+}
+
+// qosChange states a change of the QoS class, "" if there is none.
+func (v verdict) qosChange() string {
+	c := v.intent.pod
+	// By the spec, as the new class is: a class that only the status has is not changed by the fix.
+	if before := alloc.QOSClass(&corev1.Pod{Spec: c.Object.Spec}, c.Rules); v.result != nil && v.result.Status.QOSClass != before {
+		return fmt.Sprintf("Its QoS class changes from %s to %s.", before, v.result.Status.QOSClass)
+	}
+	return ""
+}
+
+func sentence(v *policy.Violation) string { return check.Sentence(v.String()) + "." }

@@ -1,0 +1,66 @@
+package fix
+
+import (
+	"fmt"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/utils/ptr"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// withEffects adds what the kubelet and other controllers do once a fix that passed its checks is applied.
+func (v verdict) withEffects(r report.Remedy) report.Remedy {
+	c := v.intent.pod
+	if len(r.Steps) == 0 || v.result == nil {
+		return r
+	}
+	switch v.plan.delivery {
+	case byRollout:
+		r.Warn(report.CautionRollout, rolloutWarning(facts.WorkloadOf(c), r.Cautions))
+	case inPlace:
+		r.Warn(report.CautionRestart, v.resizeWarning())
+	}
+	if c.OnFargate() && facts.Grows(c.Object, v.result) {
+		r.Warn(report.CautionSideEffect, "Fargate sizes and bills the pod's machine by its requests.")
+	}
+	if name, controlled := v.intent.overriddenRequest(); controlled && v.plan.delivery == byRollout {
+		r.Warn(report.CautionSideEffect, fmt.Sprintf("%s %s keeps setting the request; only the limit comes from the template.", vpaKind, name))
+	}
+	return v.underHPA(r)
+}
+
+// rolloutWarning says which pods a new template replaces. It is empty if none, or if the fix warns of the only one already.
+func rolloutWarning(o *facts.Workload, warned report.Cautions) string {
+	paused := o.Deployment != nil && o.Deployment.Spec.Paused
+	unread := o.Meta == nil && slices.Contains([]string{"Deployment", "StatefulSet", "DaemonSet"}, o.Kind)
+	switch {
+	case !o.ReplacesAllPods() && !paused && !unread:
+		return ""
+	case o.StatefulSet != nil && ptr.Deref(o.StatefulSet.Spec.Replicas, 1) < 2:
+		if warned.Has(report.CautionRestart, report.CautionDataLoss) {
+			return ""
+		}
+		return fmt.Sprintf("This restarts the only pod of %s, which is down meanwhile.", o.Title())
+	case o.RolloutCausesDowntime():
+		return fmt.Sprintf("This restarts all pods of %s at once (strategy Recreate).", o.Title())
+	}
+	return fmt.Sprintf("This restarts the pods of the %s.", o.Kind)
+}
+
+// resizeWarning is empty unless the container's resizePolicy restarts it for a resource that changes.
+func (v verdict) resizeWarning() string {
+	old, resized := facts.ContainerIn(&v.intent.pod.Object.Spec, v.intent.want.Container), facts.ContainerIn(&v.result.Spec, v.intent.want.Container)
+	if old == nil {
+		return ""
+	}
+	for _, name := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory} {
+		was, now := old.Resources, resized.Resources
+		if same := was.Requests[name].Equal(now.Requests[name]) && was.Limits[name].Equal(now.Limits[name]); !same && restartsOnResize(old, name) {
+			return fmt.Sprintf("This restarts container %s: its resizePolicy for %s is RestartContainer.", old.Name, name)
+		}
+	}
+	return ""
+}

@@ -1,0 +1,22 @@
+package fix
+
+import (
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/policy"
+)
+
+// beyondFargate is set if the pod requests more than the largest machine has. Fargate keeps 256Mi of its 120Gi.
+func beyondFargate(pod *corev1.Pod) *policy.Violation {
+	largest := corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("16"), corev1.ResourceMemory: resource.MustParse("122624Mi")}
+	over := facts.Above(facts.SchedulerRequests(pod), largest)
+	for _, name := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory} {
+		if _, exceeds := over[name]; exceeds {
+			most := largest[name]
+			return &policy.Violation{Reason: NodeAllocatable, Resource: name, By: "Fargate", Detail: "has no machine with more " + string(name) + " than " + most.String()}
+		}
+	}
+	return nil
+}

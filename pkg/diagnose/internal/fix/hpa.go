@@ -1,0 +1,113 @@
+package fix
+
+import (
+	"fmt"
+	"slices"
+
+	autoscalingv2 "k8s.io/api/autoscaling/v2"
+	"k8s.io/utils/ptr"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+)
+
+// ResetByHPA is the reason of a failed fix whose number of replicas a HorizontalPodAutoscaler would change again.
+const ResetByHPA report.Reason = "ResetByHPA"
+
+const (
+	hpaKind       = "HorizontalPodAutoscaler"
+	hpasNotListed = "HPAs were not read."
+)
+
+// CheckReplicas makes a remedy that scales a workload hold against its HorizontalPodAutoscaler: it moves the HPA's bounds
+// instead, or fails. Other remedies are returned as they are.
+func CheckReplicas(s *snapshot.Snapshot, r report.Remedy) report.Remedy {
+	for i, step := range r.Steps {
+		if s == nil || len(step.Edits) != 1 {
+			continue
+		}
+		target := step.Edits[0].Object
+		replicas, scales := step.Edits[0].Replicas()
+		if !scales {
+			continue
+		}
+		hpa := facts.HPAOf(s, target)
+		if hpa == nil {
+			if _, err := s.HorizontalPodAutoscalers(); replicas > 0 && (err != nil || s.Partial("cluster/"+facts.HPAResource+".json") != nil) {
+				r = withoutHPAs(r)
+			}
+			continue
+		}
+		title, least := hpaKind+" "+hpa.Name, int64(ptr.Deref(hpa.Spec.MinReplicas, 1))
+		switch {
+		case replicas == 0 && least > 0 && facts.WrittenBy(&hpa.ObjectMeta) == nil: // an HPA leaves 0 replicas alone; KEDA, which owns one, does not
+			continue
+		case replicas == 0, replicas < least, hpa.Spec.MaxReplicas == 0: // an earlier release did not collect the bounds
+			return report.Remedy{Summary: r.Summary, Check: &report.Check{Outcome: report.Fails, Reason: ResetByHPA, Detail: title + " would reset the replicas."}}
+		case replicas == least:
+			continue
+		}
+		steps, advice := raiseBounds(hpa, replicas)
+		r.Steps, r.Summary = slices.Concat(r.Steps[:i], steps, r.Steps[i+1:]), check.Sentences(r.Summary, advice)
+	}
+	return r
+}
+
+// raiseBounds is the one step that keeps at least so many replicas. Above minReplicas an HPA removes them once they are idle.
+func raiseBounds(hpa *autoscalingv2.HorizontalPodAutoscaler, replicas int64) (steps change.Steps, advice string) {
+	spec, fields := map[string]any{"minReplicas": replicas}, "minReplicas"
+	if replicas > int64(hpa.Spec.MaxReplicas) {
+		spec["maxReplicas"], fields = replicas, "minReplicas and maxReplicas"
+	}
+	steps = change.MergePatch(change.Object{APIVersion: "autoscaling/v2", Kind: hpaKind, Namespace: hpa.Namespace, Name: hpa.Name}, change.Field(spec, "spec"))
+	advice = fmt.Sprintf("%s %s would undo kubectl scale, so raise its %s.", hpaKind, hpa.Name, fields)
+	if where := facts.ManagerOf(&hpa.ObjectMeta, nil).Source("the HPA"); where != "" {
+		return steps.InSource(), advice + " Make this change in " + where + "."
+	}
+	return steps, advice
+}
+
+// withoutHPAs says that a remedy was not checked against HorizontalPodAutoscalers, wherever its check claims anything.
+func withoutHPAs(r report.Remedy) report.Remedy {
+	if r.Check == nil || r.Check.Outcome == report.NotChecked {
+		r.Warn(report.CautionNote, hpasNotListed+" One could change the number of replicas after this fix.")
+		return r
+	}
+	outcome := *r.Check
+	outcome.Detail = check.Sentences(outcome.Detail, hpasNotListed)
+	r.Check = &outcome
+	return r
+}
+
+// underHPA warns of the scaling points that the new pod's requests move. An HPA's utilization is usage divided by the request.
+func (v verdict) underHPA(r report.Remedy) report.Remedy {
+	c, o := v.intent.pod, facts.WorkloadOf(v.intent.pod)
+	scalable := o != nil && slices.Contains([]string{"Deployment", "StatefulSet", "ReplicaSet"}, o.Kind)
+	if !scalable || !facts.Grows(c.Object, v.result) && !facts.Grows(v.result, c.Object) {
+		return r
+	}
+	hpa := facts.HPAOf(c.Snap, o.Object)
+	if hpa == nil {
+		if all, err := c.Snap.HorizontalPodAutoscalers(); err != nil || !listed(c, facts.HPAResource, len(inNamespace(all, o.Namespace))) {
+			return withoutHPAs(r)
+		}
+		return r
+	}
+	for _, t := range facts.UtilizationTargets(hpa) {
+		was, now := t.ScalingPoint(c.Object), t.ScalingPoint(v.result)
+		if was == 0 || now == 0 || was == now || ptr.Deref(hpa.Spec.MinReplicas, 1) == hpa.Spec.MaxReplicas {
+			continue
+		}
+		replicas := "fewer"
+		if now < was {
+			replicas = "more"
+		}
+		from, to := facts.Quantity(t.Resource, was), facts.Quantity(t.Resource, now)
+		r.Warn(report.CautionSideEffect, fmt.Sprintf("%s %s targets %d%% of requests.%s. It will scale at %s per pod instead of %s, and so run %s replicas.",
+			hpaKind, hpa.Name, t.Percent, t.Resource, &to, &from, replicas))
+	}
+	return r
+}

@@ -1,0 +1,72 @@
+package fix
+
+import (
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+
+	"github.com/noderes/kubectl-noderes/pkg/alloc"
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/policy"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// RaiseLimit sets a container's limit, and any variables, and leaves its request alone. Only in a Guaranteed pod does the request
+// follow, and only if the node has that much unrequested: a pod that stays Pending would fix nothing.
+func RaiseLimit(c *facts.Pod, container, summary string, name corev1.ResourceName, limit resource.Quantity, env ...corev1.EnvVar) report.Remedy {
+	in := intent{pod: c, want: containerChange(c, container, nil, corev1.ResourceList{name: limit}), summary: summary}
+	if in.want.Env = env; name == corev1.ResourceCPU {
+		in.short = "raise the CPU limit"
+	}
+	if c.Object.Spec.Resources != nil {
+		return in.remedy()
+	}
+	if _, follows := in.want.Own.Requests[name]; follows {
+		changed := changedPod(c.Object, in.want)
+		if fit, known := c.FitOn(c.Node.Object); !known || len(fit.Insufficient(changed)) == 0 || provisioned(c) || mayOwnCPUs(c) || facts.IsBare(c.Object) && in.notResized() == "" {
+			in.summary = check.Sentences(in.summary, "The request follows, so that the pod stays Guaranteed.")
+			return in.remedy()
+		}
+	}
+	return in.keepingRequest(name).remedy()
+}
+
+// mayOwnCPUs reports that the pod's QoS class decides whether it gets exclusive CPUs or NUMA-local memory.
+func mayOwnCPUs(c *facts.Pod) bool {
+	return c.ConfigErr == nil && (c.Config.CPUManagerPolicy == "static" || c.Config.MemoryManagerPolicy == "Static")
+}
+
+// keepingRequest writes the present request into a template that lacks it, where it would default to the limit.
+func (in intent) keepingRequest(name corev1.ResourceName) intent {
+	in.want.Own.Requests = nil
+	k, _ := in.pod.ContainerNamed(in.want.Container)
+	request, requested := k.Resources.Requests[name]
+	if template := in.pod.Template(k.Name); template != nil && requested {
+		if _, written := template.Resources.Requests[name]; !written && request.Cmp(k.Resources.Limits[name]) == 0 {
+			in.want.Own.Requests, in.ownRequest = corev1.ResourceList{name: request}, true
+		}
+	}
+	return in
+}
+
+// RemoveLimit takes a container's limit out of its workload's template. It is false unless that is known to leave the new pod
+// without a limit, accepted, and in its QoS class.
+func RemoveLimit(c *facts.Pod, container, summary string, name corev1.ResourceName) (report.Remedy, bool) {
+	k, _ := c.ContainerNamed(container)
+	template, ns := c.Template(container), policiesOf(c)
+	if template == nil || c.OnFargate() || ns.unread != nil || c.Object.Spec.Resources != nil || alloc.QOSClass(c.Object, c.Rules) != corev1.PodQOSBurstable {
+		return report.Remedy{}, false
+	}
+	if written := template.Resources.Limits[name]; written.IsZero() || written.Cmp(k.Resources.Limits[name]) != 0 {
+		return report.Remedy{}, false // admission or a newer revision decides
+	}
+	in := intent{pod: c, want: change.Resources{Container: container, Init: k.Init, NoLimit: name}, summary: summary}.keepingRequest(name)
+	pod := changedPod(c.Object, in.want)
+	policy.Default(pod, ns.ranges)
+	if _, defaulted := facts.ResourcesIn(&pod.Spec, container).Limits[name]; defaulted {
+		return report.Remedy{}, false
+	}
+	v := in.judge(nil) // the kubelet is replayed only for Guaranteed pods
+	return in.remedy(), v.rejected == nil && v.plan.delivery != unknownDelivery
+}

@@ -1,0 +1,71 @@
+package fix
+
+import (
+	"cmp"
+	"errors"
+	"io/fs"
+	"slices"
+
+	authorizationv1 "k8s.io/api/authorization/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+)
+
+// policies are the LimitRanges and ResourceQuotas of a namespace.
+type policies struct {
+	ranges []corev1.LimitRange
+	quotas []corev1.ResourceQuota
+	read   []report.CheckName
+	unread *report.Check
+}
+
+var policiesOf = facts.OfPod(func(c *facts.Pod) policies {
+	namespace := c.Object.Namespace
+	ranges, errRanges := c.Snap.LimitRanges()
+	quotas, errQuotas := c.Snap.ResourceQuotas()
+	p := policies{ranges: inNamespace(ranges, namespace), quotas: inNamespace(quotas, namespace)}
+	if errRanges == nil && listed(c, "limitranges", len(p.ranges)) {
+		p.read = append(p.read, report.CheckLimitRanges)
+	} else {
+		p.unread = notChecked(LimitRangeUnreadable, "LimitRanges in %s were not read.", namespace)
+		p.unread.Unrecorded = errors.Is(errRanges, snapshot.ErrNotCollected) || errors.Is(errRanges, fs.ErrNotExist)
+	}
+	if errQuotas == nil && listed(c, "resourcequotas", len(p.quotas)) {
+		p.read = append(p.read, report.CheckResourceQuotas)
+	} else {
+		p.unread = cmp.Or(p.unread, notChecked(ResourceQuotaUnreadable, "ResourceQuotas in %s were not read.", namespace))
+	}
+	return p
+})
+
+// listed reports whether a list has all that is in the pod's namespace. A live run lists only the namespaces of the pods that were
+// asked about, and reviews the user's permissions in the same ones, and for a node also in "default".
+func listed(c *facts.Pod, resource string, items int) bool {
+	err := c.Snap.Partial("cluster/" + resource + ".json")
+	if gap := (*snapshot.GapError)(nil); !errors.As(err, &gap) || gap.Reason != snapshot.ReasonRefused {
+		return err == nil
+	}
+	if items > 0 {
+		return true
+	}
+	reviews, namespace := facts.AccessOf(c.Node), c.Object.Namespace
+	return (namespace != metav1.NamespaceDefault || len(reviews) == 1) &&
+		slices.ContainsFunc(reviews, func(r authorizationv1.SelfSubjectRulesReview) bool { return r.Spec.Namespace == namespace })
+}
+
+func inNamespace[T any, P interface {
+	*T
+	metav1.Object
+}](items []T, namespace string) []T {
+	var out []T
+	for i := range items {
+		if P(&items[i]).GetNamespace() == namespace {
+			out = append(out, items[i])
+		}
+	}
+	return out
+}

@@ -1,0 +1,48 @@
+package nodefix
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// DeleteForPolicy is DrainAndDelete for a checkpoint of another policy. A node without a
+// shell needs a pod to delete it, and the kubelet's old settings to run the pod.
+func DeleteForPolicy(n *managers.Node, file string) []report.Remedy {
+	if steps := DeleteByPod(n.Node, file); steps != nil {
+		if _, up, known := n.Ready(); known && !up {
+			return []report.Remedy{{
+				Summary:  "Restore the old policy so that the kubelet starts. Then delete the checkpoint from a pod (the node has no shell) and set the new policy.",
+				Steps:    steps,
+				Cautions: report.Warn(report.CautionDataLoss, "Deleting the checkpoint discards its assignments: recreate the pods that keep running."),
+			}}
+		}
+	}
+	return DrainAndDelete(n, file)
+}
+
+func DrainAndDelete(n *managers.Node, file string) []report.Remedy {
+	keep := "keep CPUs that the kubelet can then assign to other pods"
+	if file == "/"+facts.MemoryStatePath {
+		keep = "stay on NUMA nodes whose memory the kubelet can then allocate to other pods"
+	}
+	at := "/" + n.OnNode(strings.TrimPrefix(file, "/"))
+	if _, up, known := n.Ready(); known && !up && len(n.Supposed) == 0 {
+		cautions := report.Warn(report.CautionPrecondition, fmt.Sprintf("Running containers %s, so delete their pods afterwards. A reboot avoids this.", keep))
+		if file != "/"+facts.CPUStatePath && file != "/"+facts.MemoryStatePath {
+			cautions = report.Warn(report.CautionDataLoss, "In-place resizes recorded in the checkpoint are lost.")
+		}
+		// A drain would wait for a kubelet that does not run.
+		return []report.Remedy{{
+			Summary:  fmt.Sprintf("Delete %s on the node and restart the kubelet, which writes a new checkpoint.", at),
+			Steps:    DeleteAndRestart(n.Node, at),
+			Cautions: cautions,
+		}}
+	}
+	r := Drain(n.Node, fmt.Sprintf("Drain the node, delete %s on it, and restart the kubelet.", at), "Without a drain, running containers "+keep+".")
+	r.Steps = r.Steps.Destructive(ReadFile(n.Node, at))
+	return []report.Remedy{r}
+}

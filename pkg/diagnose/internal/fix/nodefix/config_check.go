@@ -1,0 +1,87 @@
+package nodefix
+
+import (
+	"slices"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// Reasons why a change of the kubelet's configuration has the outcome NotChecked.
+const (
+	ConfigUnreadable     report.Reason = "KubeletConfigUnreadable"
+	ReplayUnavailable    report.Reason = "ReplayUnavailable"
+	FindingRemains       report.Reason = "FindingRemains"
+	KubeletWouldNotStart report.Reason = "KubeletWouldNotStart"
+)
+
+// PodWouldBeRejected is the reason of a fix that fails because the kubelet rejects the resulting pod.
+const PodWouldBeRejected report.Reason = "PodWouldBeRejected"
+
+// NotChecked is the outcome of a replay that did not confirm a fix.
+func NotChecked(reason report.Reason, detail string) *report.Check {
+	return &report.Check{Outcome: report.NotChecked, Reason: reason, Detail: detail}
+}
+
+// ConfigEdit returns the edit of the kubelet's configuration among the steps.
+func ConfigEdit(steps change.Steps) (change.Edit, bool) {
+	for _, e := range steps.Edits() {
+		if e.Kind == change.KubeletKind {
+			return e, true
+		}
+	}
+	return change.Edit{}, false
+}
+
+// CheckConfig sets the outcome of a remedy that edits the kubelet's configuration. If the kubelet starts with the
+// edit, judge gets the node as it would be. A rejected checkpoint does not count: remedies say when to delete it.
+func CheckConfig(n *managers.Node, r *report.Remedy, judge func(after *managers.Node) *report.Check) {
+	edit, ok := ConfigEdit(r.Steps)
+	if !ok || len(n.Supposed) > 0 {
+		return
+	}
+	after := n.Edited(edit)
+	if after == nil {
+		r.Check = NotChecked(ConfigUnreadable, "The kubelet's configuration could not be read, so its start was not replayed.")
+		return
+	}
+	for _, fault := range after.StartFaults() {
+		if fault.Code != report.KubeletCheckpointInvalid {
+			r.Check = NotChecked(KubeletWouldNotStart, "This edit is not enough for the kubelet to start: "+check.Clip(fault.Message)+".")
+			r.Check.Remaining = []report.Code{fault.Code}
+			return
+		}
+	}
+	if _, err := after.ManagerConfig(); err != nil {
+		r.Check = NotChecked(ReplayUnavailable, "The kubelet's start was not replayed: "+check.Clip(facts.Briefly(err))+".")
+		return
+	}
+	r.Check = judge(after)
+}
+
+// CheckGone is [Node.CheckConfig] for a finding that follows from the configuration alone.
+func CheckGone(n *managers.Node, r *report.Remedy, gone func(after *managers.Node) bool) {
+	CheckConfig(n, r, func(after *managers.Node) *report.Check {
+		if !gone(after) {
+			return NotChecked(FindingRemains, "Simulated: this edit alone does not resolve the finding.")
+		}
+		c := &report.Check{Outcome: report.Clears, Detail: "Simulated: the kubelet accepts the edited configuration, and the finding is gone."}
+		if after.FailsToStart() {
+			c.Detail += " Its checkpoint must be deleted before it starts."
+			c.Remaining = []report.Code{report.KubeletCheckpointInvalid}
+		}
+		return c
+	})
+}
+
+// CheckStart is [Node.CheckConfig] for a fault that stops the kubelet.
+func CheckStart(n *managers.Node, r *report.Remedy, fault managers.StartFault) {
+	if !slices.Contains(n.StartFaults(), fault) {
+		r.Check = NotChecked(ReplayUnavailable, "The replay of the kubelet's start does not cover this error.")
+		return
+	}
+	CheckGone(n, r, func(after *managers.Node) bool { return !slices.Contains(after.StartFaults(), fault) })
+}

@@ -1,0 +1,21 @@
+package nodefix
+
+import (
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// SeeDevicePlugin leads to the device plugin of a resource: it says which device is not
+// healthy, and why.
+func SeeDevicePlugin(node string, pods []corev1.Pod, name corev1.ResourceName) report.Remedy {
+	r := report.Remedy{Summary: "Check the device plugin's log for the unhealthy device. If it names none, restart the plugin."}
+	if p := facts.DevicePlugin(pods, name); p != nil {
+		r.Steps = change.Inspect(p.Namespace, "logs", p.Name, "--all-containers", "--tail=50")
+	} else {
+		r.Steps = change.Inspect("", "get", "pods", "-A", "--field-selector", "spec.nodeName="+node)
+	}
+	return r
+}

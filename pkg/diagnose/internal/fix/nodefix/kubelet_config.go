@@ -1,0 +1,59 @@
+package nodefix
+
+import (
+	"cmp"
+	"fmt"
+
+	"sigs.k8s.io/yaml"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// ConfigRemedies fix a configuration that the kubelet rejects with a message, wherever that was read. The result is
+// false for an unknown message.
+func ConfigRemedies(n *managers.Node, message string) ([]report.Remedy, bool) {
+	_, known := managers.ConfigErrors.Match(message)
+	return FaultRemedies(n, managers.StartFault{Message: message}), known
+}
+
+// FaultRemedies fix a setting that stops the kubelet.
+func FaultRemedies(n *managers.Node, fault managers.StartFault) []report.Remedy {
+	settings, arguments := n.KubeletSettings()
+	supposed := n.Supposed.Has(fault.Field)
+	if supposed {
+		settings = "--set"
+	}
+	m, known := managers.ConfigErrors.Match(fault.Message)
+	r := report.Remedy{Summary: check.Clip(m.Fix), Cautions: report.Warn(m.Caution.Kind, m.Caution.Text)}
+	switch {
+	case !known:
+		r.Summary = fmt.Sprintf("Correct %s in %s.", cmp.Or(fault.Field, "the setting in the message"), settings)
+	case m.Reason == "UnknownPolicy" && fault.Field != "":
+		r.Summary = fmt.Sprintf("Set %s to a supported value: cpuManagerPolicy none or static, memoryManagerPolicy None or Static.", fault.Field)
+	case m.Reason == "UnknownFeatureGate" && n.SupposedVersion != "" && !supposed:
+		r.Summary = fmt.Sprintf("Remove %s from featureGates before upgrading the kubelet to %s, which does not have that gate.", m.Key, n.SupposedVersion)
+	}
+	if supposed {
+		r.Effect = "The value comes from --set, not from the node's configuration."
+		return []report.Remedy{r}
+	}
+	var patch map[string]any
+	if yaml.Unmarshal([]byte(m.Values["patch"]), &patch) == nil && len(patch) > 0 {
+		r.Steps = change.KubeletConfig(n.Name, patch)
+		CheckStart(n, &r, fault)
+	}
+	if n.SupposedVersion != "" {
+		return []report.Remedy{r} // the running kubelet needs no restart
+	}
+	if m.Reason == "UnknownFlag" {
+		r.Summary += fmt.Sprintf(" The flag is usually set in %s.", arguments)
+	} else if known {
+		r.Summary += fmt.Sprintf(" The kubelet's configuration is in %s.", settings)
+	}
+	r.Effect = "Then restart the kubelet. The checkpoints do not need to be deleted."
+	r.Steps = r.Steps.Then(RestartKubelet(n.Node))
+	return []report.Remedy{r}
+}

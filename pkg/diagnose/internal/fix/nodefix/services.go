@@ -1,0 +1,180 @@
+package nodefix
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// RestartKubelet is the command that restarts a node's kubelet.
+func RestartKubelet(n *facts.Node) change.Steps {
+	if n.IsTalos() {
+		return talosctl(n, change.Modifies, "service", "kubelet", "restart").Transient()
+	}
+	return Shell(n, change.Modifies, restartKubelet(n)).Transient()
+}
+
+// EnableKubelet is the command that starts a kubelet now and with the machine.
+func EnableKubelet(n *facts.Node) change.Steps {
+	if n.IsTalos() || n.IsRKE() {
+		return RestartKubelet(n)
+	}
+	return Shell(n, change.Modifies, "systemctl enable --now "+n.KubeletUnit()).UndoneBy(Shell(n, change.Modifies, "systemctl disable --now "+n.KubeletUnit()))
+}
+
+// restartKubelet is the command on the node itself. RKE has its kubelet in docker.
+func restartKubelet(n *facts.Node) string {
+	if n.IsRKE() {
+		return "docker restart kubelet"
+	}
+	if n.Described() != nil && strings.HasPrefix(n.Described().Status.NodeInfo.OSImage, "Alpine") {
+		return "rc-service " + n.KubeletUnit() + " restart"
+	}
+	return "systemctl restart " + n.KubeletUnit()
+}
+
+// DeleteAndRestart is the command that deletes a file of the node and restarts its kubelet;
+// nil where the node has no shell.
+func DeleteAndRestart(n *facts.Node, file string) change.Steps {
+	if n.IsTalos() {
+		return nil
+	}
+	return Shell(n, change.Deletes, change.Line("rm", file), restartKubelet(n)).Destructive(ReadFile(n, file))
+}
+
+// DeleteByPod is the command that deletes a file of a node without a shell, whose kubelet
+// runs; nil where the node has one.
+func DeleteByPod(n *facts.Node, file string) change.Steps {
+	if !n.IsTalos() {
+		return nil
+	}
+	return change.Kubectl(change.Deletes, "kube-system", "debug", "node/"+n.Name, "-it", "--image=busybox", "--", "rm", "/host"+file).
+		Destructive(ReadFile(n, file))
+}
+
+// ReadFile is the command that shows a file of a node.
+func ReadFile(n *facts.Node, file string) change.Steps {
+	if n.IsTalos() {
+		return talosctl(n, change.Reads, "read", file)
+	}
+	return Shell(n, change.Reads, change.Line("cat", file))
+}
+
+// ReadKubeletLog is the command that shows the last errors of a node's kubelet.
+func ReadKubeletLog(n *facts.Node) change.Steps {
+	if n.IsTalos() {
+		return talosctl(n, change.Reads, "logs", "kubelet", "--tail", "50")
+	}
+	if n.IsRKE() {
+		return Shell(n, change.Reads, "docker logs --tail 50 kubelet")
+	}
+	return Shell(n, change.Reads, fmt.Sprintf("journalctl -u %s -n 50 --no-pager", n.KubeletUnit()))
+}
+
+// ReadKills is the command that shows what the kernel of a node says of its OOM kills.
+func ReadKills(n *facts.Node) change.Steps {
+	const reports = " | sed -n /oom-killer/,/Killed/p"
+	if n.IsTalos() {
+		return talosctl(n, change.Reads, "dmesg")
+	}
+	return Shell(n, change.Reads, "dmesg -T"+reports)
+}
+
+// LastBoot is the command that shows the end of the kernel's log of the boot before this one.
+func LastBoot(n *facts.Node) change.Steps {
+	if n.IsTalos() {
+		return talosctl(n, change.Reads, "dmesg")
+	}
+	return Shell(n, change.Reads, "journalctl -k -b -1 -n 50 --no-pager")
+}
+
+// RestartRuntime is the command that restarts a node's container runtime, which some
+// distributions have within the kubelet's unit.
+func RestartRuntime(n *facts.Node) change.Steps {
+	if n.IsTalos() {
+		return talosctl(n, change.Modifies, "reboot").Irreversible("The containers that a reboot stops cannot be restored.") // its API restarts no service cri
+	}
+	return Shell(n, change.Modifies, "systemctl restart "+n.RuntimeUnit()).Transient()
+}
+
+// ReadRuntimeLog is the command that shows the last lines of the log of a node's container runtime.
+func ReadRuntimeLog(n *facts.Node) change.Steps {
+	if n.IsTalos() {
+		return talosctl(n, change.Reads, "logs", "cri", "--tail", "50")
+	}
+	if n.Described() == nil { // which runtime it has is not known
+		return Shell(n, change.Reads, "journalctl -u containerd -u docker -u crio -n 50 --no-pager")
+	}
+	for sign, program := range map[string]string{"k3s": "k3s", "+rke2": "rke2"} {
+		if strings.Contains(n.Described().Status.NodeInfo.KubeletVersion, sign) {
+			return Shell(n, change.Reads, "tail -n 50 /var/lib/rancher/"+program+"/agent/containerd/containerd.log")
+		}
+	}
+	return Shell(n, change.Reads, fmt.Sprintf("journalctl -u %s -n 50 --no-pager", n.RuntimeUnit()))
+}
+
+// expandPlaceholders fills in the parts of a signature's fix that depend on the node's distribution.
+func expandPlaceholders(n *facts.Node, template string) string {
+	settings, _ := n.KubeletSettings()
+	restart := "restart it"
+	if n.IsTalos() { // see RestartRuntime
+		restart = "reboot the node: Talos cannot restart the runtime alone"
+	}
+	return strings.NewReplacer(
+		"{kubeletConfig}", settings,
+		"{restartRuntime}", restart,
+		"{renewCredentials}", cmp.Or(joinsAgain(n), "Generate a new kubelet.conf on a control plane node, and copy it to /etc/kubernetes on this node"),
+		"{rejoin}", cmp.Or(joinsAgain(n), "Join the node to the cluster again"),
+	).Replace(template)
+}
+
+// RenewsCredentials is the step for a kubelet whose certificate the cluster does not take: kubeadm writes another, and other
+// distributions have their own ways, after which the kubelet starts again.
+func RenewsCredentials(n *facts.Node) report.Remedy {
+	if joinsAgain(n) != "" {
+		return RestartsKubelet(n)
+	}
+	return report.Remedy{Steps: change.Run(change.Modifies, "kubeadm", "kubeconfig", "user", "--org", "system:nodes", "--client-name", "system:node:"+n.Name).To("kubelet.conf").Irreversible("A certificate cannot be revoked.")}
+}
+
+// joinsAgain is how a node gets new credentials where nobody runs kubeadm join.
+func joinsAgain(n *facts.Node) string {
+	if n.Described() == nil {
+		return ""
+	}
+	version := n.Described().Status.NodeInfo.KubeletVersion
+	switch {
+	case n.IsTalos():
+		return "Apply the node's machine config again (talosctl apply-config)"
+	case facts.IsK3s(version):
+		return "Rotate the k3s certificates (k3s certificate rotate)"
+	case strings.Contains(version, "+rke2"):
+		return "Rotate the RKE2 certificates (rke2 certificate rotate)"
+	case n.IsOpenShift():
+		return "Approve its certificate requests (oc get csr, oc adm certificate approve)"
+	case n.Described().Labels["microk8s.io/cluster"] != "":
+		return "Remove the node from the cluster and rejoin it (microk8s leave, microk8s join)"
+	case strings.Contains(version, "-eks-"), strings.Contains(version, "-gke."), n.Described().Labels["kubernetes.azure.com/cluster"] != "", n.Described().Labels["kops.k8s.io/instancegroup"] != "":
+		return "Replace the node with a new one from its node group"
+	}
+	return ""
+}
+
+// runtimeCautions say what else stops when the container runtime is restarted.
+func runtimeCautions(n *facts.Node) report.Cautions {
+	switch {
+	case n.IsTalos():
+		return report.Warn(report.CautionRestart, "This reboots the node: Talos cannot restart the container runtime alone.")
+	case n.RuntimeName() == "docker":
+		return report.Warn(report.CautionRestart, "Docker stops all containers on the node, unless live-restore is set.")
+	}
+	return nil
+}
+
+func talosctl(n *facts.Node, effect change.Effect, args ...string) change.Steps {
+	return change.Run(effect, append([]string{"talosctl", "-n", n.Name}, args...)...)
+}

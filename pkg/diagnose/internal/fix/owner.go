@@ -1,0 +1,38 @@
+package fix
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// runsOnce are kinds of one run each: builds, tasks and jobs of CI.
+var runsOnce = map[string]bool{"Build": true, "TaskRun": true, "PipelineRun": true, "Workflow": true, "EphemeralRunner": true}
+
+// foreignOwner says where a controller that is no built-in workload takes the pod's spec from.
+func foreignOwner(c *facts.Pod, o *metav1.OwnerReference) string {
+	meta := &c.Object.ObjectMeta
+	config := cmp.Or(meta.Annotations["openshift.io/deployment-config.name"], meta.Labels["deploymentconfig"])
+	switch m := c.Manager(); {
+	case facts.ArgoRolloutOf(meta) != "":
+		return "Rollout " + facts.ArgoRolloutOf(meta) + ", or the Deployment that it refers to"
+	case config != "" && o.Kind == "ReplicationController":
+		return "DeploymentConfig " + config
+	case runsOnce[o.Kind]:
+		return fmt.Sprintf("the definition of %s %s: a run that has started keeps its resources", o.Kind, o.Name)
+	case m.Tool != "" && m.Tool != facts.OLM && (!m.Operator || strings.HasSuffix(o.Kind, "Set")):
+		return fmt.Sprintf("the source from which %s applies %s %s", m.Tool, o.Kind, o.Name)
+	case meta.Labels["spark-role"] == "executor":
+		return "the Spark application's settings: its memory is spark.executor.memory plus spark.executor.memoryOverhead"
+	}
+	return fmt.Sprintf("%s %s, which creates the pod", o.Kind, o.Name)
+}
+
+func unknownOwner(o *metav1.OwnerReference) *report.Check {
+	return notChecked(UnknownOwner, "How the controller of %s %s creates its pods is not known.", o.Kind, o.Name)
+}

@@ -1,0 +1,104 @@
+package fix
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/policy"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// mostBounds is how many values of LimitRanges and ResourceQuotas one fix raises.
+const mostBounds = 6
+
+// relaxed judges the fix again with each maximum that rejects it raised far enough. ok is false if that does not get it accepted.
+func (a adjuster) relaxed(first verdict) (v verdict, bounds []policy.Bound, ok bool) {
+	v = a.withRatio(first)
+	in, ns := first.intent, policiesOf(first.intent.pod)
+	for tries := 0; v.rejected != nil && v.rejected.Bound != nil && tries < mostBounds; tries++ {
+		b := *v.rejected.Bound
+		if i := slices.IndexFunc(bounds, b.Same); i >= 0 {
+			bounds[i].Needed = b.Needed
+		} else {
+			bounds = append(bounds, b)
+		}
+		ns.ranges, ns.quotas = b.Raised(ns.ranges, ns.quotas)
+		in.policies = &ns
+		v = a.withRatio(in.judge(a.kubelet))
+	}
+	return v, bounds, v.rejected == nil && len(bounds) > 0
+}
+
+// raisingPolicy is the fix with the values that the rule asked for, after the LimitRanges and ResourceQuotas that reject them
+// were raised. mayEdit is false if the user is known to lack the permission, or a tool would revert the edit.
+func (a adjuster) raisingPolicy(asked report.Remedy, first verdict) (r report.Remedy, mayEdit, ok bool) {
+	v, bounds, ok := a.relaxed(first)
+	if !ok || first.intent.want.Empty() {
+		return r, false, false
+	}
+	if r = asked; !v.plan.steps.Equal(first.plan.steps) {
+		r = v.plan.remedy() // a ratio raised the request too
+	}
+	var edits change.Steps
+	var changes, obstacles []string
+	permitted := true
+	for _, b := range bounds {
+		edits, changes = edits.Then(raiseBound(b)), append(changes, b.Change())
+		if v.plan.delivery == inPlace || v.plan.delivery == asCopy { // no controller retries these
+			edits = edits.Then(awaitBound(b))
+		}
+		allowed, title := facts.AccessOf(v.intent.pod.Node).Allowed("patch", b.Object(), ""), b.Kind+" "+b.Meta.Name
+		permitted = permitted && allowed == facts.Yes
+		if where := facts.ManagerOf(b.Meta, nil).Source(title); where != "" {
+			obstacles = append(obstacles, "Do that in "+where+".")
+		} else if allowed == facts.No {
+			obstacles = append(obstacles, "Ask an administrator: your RBAC permissions do not allow patching "+title+".")
+		}
+	}
+	mayEdit = len(obstacles) == 0
+	r.Summary = check.Sentences(fmt.Sprintf("First raise %s.", check.Join(changes)), check.Sentences(slices.Compact(obstacles)...), r.Summary)
+	// Pasted lines all run. If the first is forbidden, the rest must not remove a pod whose replacement is rejected.
+	if destructive := !v.oldStays || r.Steps.Effect() == change.Deletes; r.Steps.Runnable() && (!mayEdit || destructive && !permitted) {
+		r.Summary, r.Steps = check.Sentences(r.Summary, "Once that is in place, run this again for the command."), r.Steps.Manual()
+	}
+	if !mayEdit {
+		edits = edits.Manual()
+	}
+	r.Steps, r.Short = edits.Then(r.Steps), "raise the "+bounds[0].Kind
+	r.Warn(report.CautionSideEffect, fmt.Sprintf("The %s applies to the whole namespace: ask its owner first.", bounds[0].Kind))
+	r = v.recorded(r)
+	if r.Check.Outcome != report.NotChecked {
+		r.Check.Detail = check.Sentences(r.Check.Detail, "This assumes the raised "+bounds[0].Kind+".")
+	}
+	return r, mayEdit, true
+}
+
+// doubles reports whether a lowered fix still doubles the resource that a bound cut, which is worth trying before a
+// namespace's policy is changed.
+func (v verdict) doubles(bound *policy.Violation) bool {
+	_, now, lowered := v.intent.raises(bound.Resource)
+	return lowered/2 >= now
+}
+
+// raiseBound is the edit that sets the needed value.
+func raiseBound(b policy.Bound) change.Steps {
+	if b.Kind == policy.QuotaKind {
+		return change.MergePatch(b.Object(), change.Field(b.Needed.String(), "spec", "hard", string(b.Key)))
+	}
+	item := fmt.Sprintf("/spec/limits/%d/", b.Item)
+	return change.JSONPatch(b.Object(), change.Op{Op: "test", Path: item + "type", Value: b.ItemType},
+		change.Op{Op: "replace", Path: item + "max/" + strings.ReplaceAll(string(b.Key), "/", "~1"), Value: b.Needed.String()})
+}
+
+// awaitBound waits until admission uses the raised value: it reads a quota's status, which a controller updates.
+func awaitBound(b policy.Bound) change.Steps {
+	if b.Kind != policy.QuotaKind {
+		return nil
+	}
+	condition := fmt.Sprintf("--for=jsonpath={.status.hard.%s}=%s", strings.ReplaceAll(string(b.Key), ".", `\.`), &b.Needed)
+	return change.Inspect(b.Meta.Namespace, "wait", "resourcequota/"+b.Meta.Name, condition)
+}

@@ -1,0 +1,42 @@
+package fix
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/exits"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// generousStart is the time to allow for a start of unknown length. It costs nothing, because the first success ends the wait.
+const generousStart = 10 * time.Minute
+
+// MoreTime is the fix that lets a container finish starting.
+func MoreTime(p exits.ProbeFailure, c *facts.Pod, k facts.Container) report.Remedy {
+	allowed := facts.StartAllowance(&k.Container)
+	wanted := max(generousStart, 3*allowed)
+	want := change.Resources{Container: k.Name}
+	var summary string
+	if port, ok := p.Port(); k.StartupProbe != nil {
+		period := time.Duration(max(cmp.Or(k.StartupProbe.PeriodSeconds, 10), 1)) * time.Second
+		want.StartupProbe = &corev1.Probe{PeriodSeconds: int32(period.Seconds()), FailureThreshold: int32((wanted + period - 1) / period)}
+		summary = fmt.Sprintf("Let the startupProbe wait %s: %d failures × %s.", check.Lasted(wanted), want.StartupProbe.FailureThreshold, period)
+	} else if ok {
+		want.StartupProbe = &corev1.Probe{ProbeHandler: corev1.ProbeHandler{TCPSocket: &corev1.TCPSocketAction{Port: port}}, FailureThreshold: int32(wanted.Seconds() / 10)}
+		summary = fmt.Sprintf("Add a startupProbe. It holds off the liveness probe until port %s is open, for up to %d × 10s.", port.String(), want.StartupProbe.FailureThreshold)
+	} else {
+		// A snapshot has no commands, headers or queries of probes, so the handler cannot be copied.
+		wanted = max(generousStart/2, 3*allowed)
+		want.LivenessProbe = &corev1.Probe{InitialDelaySeconds: int32(wanted.Seconds())}
+		summary = fmt.Sprintf("Delay the liveness probe by %s. In the manifest, prefer a startupProbe with the same check.", check.Lasted(wanted))
+	}
+	r := Configure(c, summary, want)
+	r.Effect = fmt.Sprintf("The probes now allow %s to start. How long the start takes is unknown, because it never finished.", check.Lasted(allowed))
+	return r
+}

@@ -1,0 +1,177 @@
+package fix
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	batchv1 "k8s.io/api/batch/v1"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/utils/ptr"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
+)
+
+// recreateBare plans a new pod for one without a controller. The command creates a copy and deletes nothing: lines that are pasted
+// together all run, so a deletion would go ahead after the API server rejected the copy. why says why it is not resized.
+func (in intent) recreateBare(why string) plan {
+	c, pod := in.pod, in.pod.Object
+	summary := in.summary
+	if why != "" {
+		summary = fmt.Sprintf("%s This needs a new pod: %s.", summary, why)
+	}
+	harm := harmOfCopy(pod)
+	if harm == "" && in.noCopy {
+		harm = "would not fit"
+	}
+	if harm != "" {
+		p := plan{delivery: fromPodSpec, applies: in.want, cautions: deletionCaution("Recreating it deletes the pod", pod)}
+		with := ""
+		if !in.want.Empty() {
+			with, p.steps = " with "+in.want.String(), change.SetResources(change.Pod(pod.Namespace, pod.Name), in.want).Manual()
+		}
+		p.summary = fmt.Sprintf("%s Delete pod %s and recreate it from its manifest%s; a copy %s.", summary, pod.Name, with, harm)
+		return p
+	}
+	p := plan{summary: summary, delivery: asCopy, applies: in.want}
+	if keepsNode(c, changedPod(pod, in.want)) {
+		p.node = pod.Spec.NodeName
+	}
+	name := copyName(pod.Name, func(name string) bool {
+		return c.Snap != nil && facts.FindNamed(c.Snap.Pods, pod.Namespace, name) != nil
+	})
+	p.steps, p.cautions = copyOf(pod, name, p.node, in.want)
+	return p
+}
+
+// CopyOn is the command that creates an ended pod again, under another name and bound to a node.
+func CopyOn(pod *corev1.Pod, node string) (steps change.Steps, cautions report.Cautions) {
+	pod = pod.DeepCopy()
+	pod.Spec.NodeName = "" // so that the patch names the node even if it is the same
+	return copyOf(pod, copyName(pod.Name, func(string) bool { return false }), node, change.Resources{})
+}
+
+func copyOf(pod *corev1.Pod, name, node string, want change.Resources) (steps change.Steps, cautions report.Cautions) {
+	spec := differing(pod, want).Spec()
+	if node == "" && pod.Spec.NodeName != "" {
+		spec["nodeName"] = nil
+	} else if node != pod.Spec.NodeName {
+		spec["nodeName"] = node
+	}
+	if len(pod.Spec.EphemeralContainers) > 0 {
+		spec["ephemeralContainers"] = nil // forbidden on create
+	}
+	cautions = report.Warn(report.CautionSideEffect, fmt.Sprintf("This creates a new pod, %s.", name))
+	if facts.Active(pod) {
+		cautions = report.Warn(report.CautionPrecondition, fmt.Sprintf("This creates a copy, %s. Delete %s once the copy is ready.", name, pod.Name))
+	}
+	return change.Copy(change.Pod(pod.Namespace, pod.Name), name, nil, spec), cautions
+}
+
+// keepsNode says whether a copy stays bound to the pod's node. The pod does not show whether it was bound by its author or by the
+// scheduler, so it stays if it can, and if it reads that node's files.
+func keepsNode(c *facts.Pod, copied *corev1.Pod) bool {
+	if slices.ContainsFunc(copied.Spec.Volumes, func(v corev1.Volume) bool { return v.HostPath != nil }) {
+		return true
+	}
+	fit, known := c.FitOn(c.Node.Object)
+	return known && len(facts.Filter(copied, fit)) == 0
+}
+
+// harmOfCopy says what a second pod would do beside this one, "" if nothing is known to go wrong.
+func harmOfCopy(pod *corev1.Pod) string {
+	if !facts.Active(pod) {
+		return ""
+	}
+	writable, ports := map[string]bool{}, pod.Spec.HostNetwork
+	for _, k := range facts.ContainersOf(pod) {
+		for _, m := range k.VolumeMounts {
+			writable[m.Name] = writable[m.Name] || !m.ReadOnly
+		}
+		for _, d := range k.VolumeDevices {
+			writable[d.Name] = true
+		}
+		ports = ports || slices.ContainsFunc(k.Ports, func(p corev1.ContainerPort) bool { return p.HostPort != 0 })
+	}
+	for _, v := range pod.Spec.Volumes {
+		own := v.EmptyDir != nil || v.Ephemeral != nil || v.ConfigMap != nil || v.Secret != nil || v.Projected != nil || v.DownwardAPI != nil || v.Image != nil
+		if !own && (writable[v.Name] || v.PersistentVolumeClaim != nil && !v.PersistentVolumeClaim.ReadOnly) {
+			return "would share volume " + v.Name
+		}
+	}
+	switch {
+	case ports:
+		return "would need the same host ports"
+	case slices.ContainsFunc(pod.Spec.ResourceClaims, func(r corev1.PodResourceClaim) bool { return r.ResourceClaimName != nil }):
+		return "would share its ResourceClaim"
+	case pod.Spec.Hostname != "" && pod.Spec.Subdomain != "":
+		return "would have the same DNS name"
+	case pod.Spec.RestartPolicy == corev1.RestartPolicyNever || pod.Spec.RestartPolicy == corev1.RestartPolicyOnFailure:
+		return "would do the same work twice"
+	}
+	return ""
+}
+
+// copyName is the name with the lowest free number from 2 on. It stays within 63 characters, as a Job's name must.
+func copyName(name string, taken func(string) bool) string {
+	const longest = 63
+	for n := 2; ; n++ {
+		suffix := "-" + strconv.Itoa(n)
+		if next := strings.TrimRight(name[:min(len(name), longest-len(suffix))], "-.") + suffix; next != name && !taken(next) {
+			return next
+		}
+	}
+}
+
+// job plans a change of a Job, whose template is immutable.
+func (in intent) job(o *facts.Workload) plan {
+	c := in.pod
+	edit := change.SetResources(o.Object, in.want).Manual()
+	if where := c.SourceOf(o); where != "" {
+		return plan{summary: in.pasteIn(where), steps: edit.InSource(), delivery: fromTemplate, applies: in.want}
+	}
+	if !in.newPod && c.Object.Spec.RestartPolicy == corev1.RestartPolicyOnFailure && in.notResized() == "" {
+		p := in.resize()
+		p.summary += " This resizes only this pod: change the Job's manifest too."
+		return p
+	}
+	// A Job that completed is run again only for a pod that completed too, without a process that was killed.
+	lostProcess := c.Object.Status.Phase == corev1.PodSucceeded && !workload.HealthOf(c.Object).Well()
+	over := o.Job != nil && slices.ContainsFunc(o.Job.Status.Conditions, func(c batchv1.JobCondition) bool {
+		return (c.Type == batchv1.JobFailed || c.Type == batchv1.JobComplete && lostProcess) && c.Status == corev1.ConditionTrue
+	})
+	if !over || o.Spec == nil || ptr.Deref(o.Job.Spec.ManualSelector, false) {
+		return plan{summary: in.setIn("a new Job (the template of this one is immutable)"), steps: edit, delivery: fromTemplate, applies: in.want}
+	}
+	// The API server generates the selector and these labels, and rejects those of another Job.
+	generated := map[string]any{}
+	for _, key := range []string{batchv1.ControllerUidLabel, batchv1.JobNameLabel, "controller-uid", "job-name"} {
+		generated[key] = nil
+	}
+	var metadata map[string]any
+	if maps.Equal(o.Job.Labels, o.Job.Spec.Template.Labels) {
+		metadata = map[string]any{"labels": nil} // defaulted from the template
+	}
+	name := copyName(o.Name, func(name string) bool { return facts.FindNamed(c.Snap.Jobs, o.Namespace, name) != nil })
+	spec := map[string]any{"selector": nil, "template": map[string]any{"metadata": change.Field(generated, "labels"), "spec": in.want.Spec()}}
+	return plan{summary: in.summary + " A Job's template is immutable, so this needs a new Job.", cautions: report.Warn(report.CautionSideEffect, fmt.Sprintf("This runs the Job again, as %s.", name)),
+		steps: change.Copy(o.Object, name, metadata, spec), delivery: fromTemplate, applies: in.want}
+}
+
+// MoveManifest says how a static pod is recreated.
+func MoveManifest(pod *corev1.Pod) string {
+	return fmt.Sprintf("It is a static pod, of which kubectl deletes only the mirror: move its manifest away on node %s, and back when it is gone.", pod.Spec.NodeName)
+}
+
+// deletionCaution completes a sentence about deleting a pod with the data that is lost.
+func deletionCaution(deletes string, pod *corev1.Pod) report.Cautions {
+	if slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.EmptyDir != nil }) {
+		return report.Warn(report.CautionDataLoss, deletes+" and its emptyDir data.")
+	}
+	return report.Warn(report.CautionRestart, deletes+".")
+}

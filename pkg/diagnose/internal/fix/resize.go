@@ -1,0 +1,159 @@
+package fix
+
+import (
+	"maps"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+	"k8s.io/apimachinery/pkg/util/version"
+
+	"github.com/noderes/kubectl-noderes/pkg/alloc"
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+)
+
+// barePod plans a change of a pod without a controller: in place if possible.
+func (in intent) barePod() plan {
+	if in.newPod {
+		return in.recreateBare("")
+	}
+	if why := in.notResized(); why != "" {
+		return in.recreateBare(why)
+	}
+	return in.resize()
+}
+
+func (in intent) resize() plan {
+	pod := in.pod.Object
+	return plan{summary: in.summary, steps: change.Resize(change.Pod(pod.Namespace, pod.Name), differing(pod, in.want)), delivery: inPlace, applies: in.want}
+}
+
+// differing leaves out of a patch the amounts that a pod has already. Unlike in a template, its requests are all written out, so
+// none would default to a new limit. If nothing differs, the change is returned as it is.
+func differing(pod *corev1.Pod, want change.Resources) change.Resources {
+	without := func(amounts, present corev1.ResourceList) corev1.ResourceList {
+		amounts = maps.Clone(amounts)
+		maps.DeleteFunc(amounts, func(name corev1.ResourceName, q resource.Quantity) bool {
+			now, set := present[name]
+			return set && now.Equal(q)
+		})
+		return amounts
+	}
+	rest := func(amounts, present corev1.ResourceRequirements) corev1.ResourceRequirements {
+		return corev1.ResourceRequirements{Requests: without(amounts.Requests, present.Requests), Limits: without(amounts.Limits, present.Limits)}
+	}
+	out := want
+	out.Pod = rest(want.Pod, facts.PodLevel(&pod.Spec))
+	if present := facts.ResourcesIn(&pod.Spec, want.Container); present != nil {
+		out.Own = rest(want.Own, *present)
+	}
+	if out.Empty() {
+		return want
+	}
+	return out
+}
+
+// notResized is why the API server or the kubelet rejects an in-place resize, "" if neither does
+// (ValidatePodResize; podResizesAdmitHandler of kubelet 1.34 to 1.38).
+func (in intent) notResized() string {
+	c, want := in.pod, in.want
+	changed := facts.Merged(facts.Merged(want.Own.Requests, want.Own.Limits), facts.Merged(want.Pod.Requests, want.Pod.Limits))
+	_, cpu := changed[corev1.ResourceCPU]
+	_, memory := changed[corev1.ResourceMemory]
+	delete(changed, corev1.ResourceCPU)
+	delete(changed, corev1.ResourceMemory)
+	k, _ := c.ContainerNamed(want.Container)
+	class := alloc.QOSClass(c.Object, c.Rules)
+	guaranteed := class == corev1.PodQOSGuaranteed && c.ConfigErr == nil
+	switch {
+	case c.Ended():
+		return "it has ended"
+	case want.Volume != "":
+		return "its volumes are immutable"
+	case len(want.Env) > 0:
+		return "its environment is immutable"
+	case want.OfProbes():
+		return "its probes are immutable"
+	case len(changed) > 0:
+		return "only CPU and memory can be resized"
+	case c.OnWindows():
+		return "Windows pods cannot be resized"
+	case !reportsResources(c) || beforeResize(c) || c.OnFargate():
+		return "its node does not support in-place resize"
+	case k.Init && (!k.Sidecar || c.KubeletMinor() < 33):
+		return "an init container cannot be resized"
+	case c.Object.Spec.Resources != nil && c.Rules.Minor < 36:
+		return "pod-level resources cannot be resized"
+	case guaranteed && cpu && c.Config.CPUManagerPolicy == "static" && !c.Gate("InPlacePodVerticalScalingExclusiveCPUs"),
+		guaranteed && memory && c.Config.MemoryManagerPolicy == "Static" && !c.Gate("InPlacePodVerticalScalingExclusiveMemory"):
+		return "the kubelet's static CPU or memory policy forbids a resize"
+	case mayNotResize(c):
+		return "your RBAC permissions do not include pods/resize"
+	}
+	resized := changedPod(c.Object, want)
+	if alloc.QOSClass(resized, c.Rules) != class {
+		return "a resize cannot change its QoS class"
+	}
+	if why := memoryNotResized(c, resized, want.Container); why != "" {
+		return why
+	}
+	if fit, known := c.FitOn(c.Node.Object, c.Object); known && facts.Grows(c.Object, resized) && len(fit.Insufficient(resized)) > 0 {
+		return "the larger request does not fit on node " + c.Node.Name
+	}
+	return ""
+}
+
+// minorWithoutMemoryDecrease is the only version that rejects a lower memory limit unless the container restarts for it.
+const minorWithoutMemoryDecrease = 33
+
+// memoryNotResized has the rules that hold unless the container's resizePolicy restarts it.
+func memoryNotResized(c *facts.Pod, resized *corev1.Pod, container string) string {
+	old, now := facts.ContainerIn(&c.Object.Spec, container), facts.ContainerIn(&resized.Spec, container)
+	if old == nil || restartsOnResize(old, corev1.ResourceMemory) {
+		return ""
+	}
+	was, limit := old.Resources.Limits.Memory(), now.Resources.Limits.Memory()
+	switch {
+	case c.ServerMinor() == minorWithoutMemoryDecrease && !limit.IsZero() && (was.IsZero() || limit.Cmp(*was) < 0):
+		return "Kubernetes 1.33 cannot add or lower a memory limit in place"
+	case !old.Resources.Requests.Memory().Equal(*now.Resources.Requests.Memory()) && (c.MaySwap(old) || c.MaySwap(now)):
+		return "with LimitedSwap its memory request cannot be resized"
+	}
+	return ""
+}
+
+func restartsOnResize(k *corev1.Container, name corev1.ResourceName) bool {
+	return slices.Contains(k.ResizePolicy, corev1.ContainerResizePolicy{ResourceName: name, RestartPolicy: corev1.RestartContainer})
+}
+
+// changedPod is a pod that has the change and no status yet.
+func changedPod(pod *corev1.Pod, want change.Resources) *corev1.Pod {
+	out := &corev1.Pod{ObjectMeta: pod.ObjectMeta, Spec: *pod.Spec.DeepCopy()}
+	applyTo(&out.Spec, want)
+	return out
+}
+
+// reportsResources is how the API server recognises a node that can resize a pod: by the
+// status of its first running container (isPodResizeRequestSupported).
+func reportsResources(c *facts.Pod) bool {
+	for _, s := range c.Object.Status.ContainerStatuses {
+		if s.State.Running != nil {
+			return s.Resources != nil
+		}
+	}
+	return true
+}
+
+// beforeResize says whether the kubelet is of a version without the resize subresource, or in which it is off by default and no
+// container shows otherwise.
+func beforeResize(c *facts.Pod) bool {
+	v, err := version.ParseGeneric(c.Versions().Kubelet)
+	reported := slices.ContainsFunc(c.Object.Status.ContainerStatuses, func(s corev1.ContainerStatus) bool { return s.Resources != nil })
+	return c.ServerMinor() > 0 && c.ServerMinor() < 32 || err == nil && (v.Minor() < 32 || v.Minor() == 32 && !reported)
+}
+
+// mayNotResize: the built-in roles edit and admin do not have pods/resize in every version.
+func mayNotResize(c *facts.Pod) bool {
+	return facts.AccessOf(c.Node).Allowed("patch", change.Pod(c.Object.Namespace, c.Object.Name), "resize") == facts.No
+}

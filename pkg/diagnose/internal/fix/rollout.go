@@ -1,0 +1,188 @@
+package fix
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
+	"k8s.io/utils/ptr"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// followUp is what brings a changed template to a pod. It has no steps where the controller does that by itself.
+type followUp struct {
+	steps change.Steps
+	// why explains the steps, and byHand replaces them in a fix without commands.
+	why, byHand string
+	cautions    report.Cautions
+	// cautionsByHand go with byHand, if those of the steps speak of a command.
+	cautionsByHand report.Cautions
+}
+
+func followUpOf(c *facts.Pod, o *facts.Workload) followUp {
+	switch {
+	case o.Kind == "CronJob":
+		return followUp{why: "The next Job of " + o.Title() + " gets the change."}
+	case o.Deployment != nil && o.Deployment.Spec.Paused:
+		return followUp{steps: change.Resume(o.Object), why: "The Deployment is paused, so its rollout must be resumed.", byHand: "Then resume the paused Deployment.",
+			cautions: report.Warn(report.CautionSideEffect, "Resuming also rolls out every other change made while it was paused.")}
+	case o.Kind == "StatefulSet":
+		return statefulSetRollout(c, o)
+	case c.Ended():
+		return followUp{}
+	case o.DaemonSet != nil && o.DaemonSet.Spec.UpdateStrategy.Type == appsv1.OnDeleteDaemonSetStrategyType:
+		return deleting("With updateStrategy OnDelete only a deleted pod is replaced.", c.Object)
+	case o.Kind == "ReplicaSet":
+		return deleting("A ReplicaSet does not replace its running pods.", c.Object)
+	}
+	return followUp{}
+}
+
+func deleting(why string, pods ...*corev1.Pod) followUp {
+	f := followUp{why: fmt.Sprintf("%s Delete the %s.", why, check.Noun(len(pods), "pod"))}
+	var names []string
+	var edits []change.Edit
+	for _, p := range pods {
+		edits, names = append(edits, change.Delete(change.Pod(p.Namespace, p.Name)).Edits()...), append(names, p.Name)
+	}
+	// One command for all: between two, the controller could replace a pod that the second then deletes again.
+	f.steps = change.Delete(edits[0].Object).Flags(names[1:]...).Making(change.Deletes, edits...)
+	listed := check.Noun(len(pods), "pod") + " " + check.Join(names)
+	f.byHand = fmt.Sprintf("%s Delete %s afterwards.", why, listed)
+	f.cautions = deletionCaution("This deletes "+listed, pods[0])
+	f.cautionsByHand = deletionCaution("The deletion afterwards removes "+listed, pods[0])
+	return f
+}
+
+func statefulSetRollout(c *facts.Pod, o *facts.Workload) followUp {
+	set := o.StatefulSet
+	if set == nil {
+		set = &appsv1.StatefulSet{}
+	}
+	strategy := set.Spec.UpdateStrategy
+	if strategy.Type == appsv1.OnDeleteStatefulSetStrategyType {
+		return deleting("With updateStrategy OnDelete only a deleted pod is replaced.", blocking(c, o, 0, true)...)
+	}
+	var f followUp
+	index, partition := indexIn(set, c.Object), int32(0)
+	if strategy.RollingUpdate != nil {
+		partition = ptr.Deref(strategy.RollingUpdate.Partition, 0)
+	}
+	setPartition := func(to int32) change.Steps {
+		return change.MergePatch(o.Object, change.Field(to, "spec", "updateStrategy", "rollingUpdate", "partition"))
+	}
+	if index >= 0 && index < partition {
+		f = followUp{steps: setPartition(index), why: fmt.Sprintf("Its partition of %d keeps this pod on the old revision.", partition),
+			byHand:   fmt.Sprintf("Also lower its partition from %d to %d.", partition, index),
+			cautions: report.Warn(report.CautionRestart, fmt.Sprintf("Lowering the partition to %d updates this pod and all above it.", index))}
+		partition = index
+	}
+	unready := blocking(c, o, partition, false)
+	if len(unready) == 0 {
+		return f
+	}
+	if strategy.Type == appsv1.RollingUpdateStatefulSetStrategyType && strategy.RollingUpdate == nil && ptr.Deref(set.Spec.Replicas, 1) > 1 {
+		// Without this field the controller recreates a deleted pod from the old revision (newVersionedStatefulSetPod).
+		f.steps = setPartition(0)
+	}
+	d := deleting("A StatefulSet does not replace a pod that is not ready.", unready...)
+	if unseen := int(set.Status.Replicas-set.Status.ReadyReplicas) - len(unready); unseen > 0 && len(facts.ReplicasOf(c)) < int(set.Status.Replicas) && partition == 0 {
+		d.why += fmt.Sprintf(" Delete its %s too.", check.Plural(unseen, "other unready pod"))
+	}
+	return followUp{f.steps.Then(d.steps), check.Sentences(f.why, d.why), check.Sentences(f.byHand, d.byHand), d.cautions.And(f.cautions), d.cautionsByHand.And(f.cautions)}
+}
+
+// blocking are the pods of a StatefulSet that are not ready, from an index on: each of them stops the rollout, and with
+// OrderedReady the creation of the pods above it. With always, this pod is among them even if it is ready.
+func blocking(c *facts.Pod, o *facts.Workload, from int32, always bool) []*corev1.Pod {
+	var out []*corev1.Pod
+	for _, p := range facts.ReplicasOf(c) {
+		if p == c.Object && (always || !facts.PodReady(p)) || !facts.PodReady(p) && (from == 0 || indexIn(o.StatefulSet, p) >= from) && p.DeletionTimestamp == nil {
+			out = append(out, p)
+		}
+	}
+	if always && len(out) == 0 {
+		out = append(out, c.Object)
+	}
+	slices.SortFunc(out, func(a, b *corev1.Pod) int { return strings.Compare(a.Name, b.Name) })
+	return out
+}
+
+// indexIn is a pod's ordinal counted from the first of its StatefulSet, which is what a partition refers to; -1 if it has none.
+func indexIn(set *appsv1.StatefulSet, pod *corev1.Pod) int32 {
+	ordinal, err := strconv.ParseInt(pod.Name[strings.LastIndexByte(pod.Name, '-')+1:], 10, 32)
+	if err != nil {
+		return -1
+	}
+	if set.Spec.Ordinals != nil {
+		return int32(ordinal) - set.Spec.Ordinals.Start
+	}
+	return int32(ordinal)
+}
+
+// stalled says why a rollout that needs no help has not replaced the pod, and where to look.
+func stalled(c *facts.Pod, o *facts.Workload) (string, change.Steps) {
+	if o.Deployment != nil {
+		for _, cond := range o.Deployment.Status.Conditions {
+			if cond.Type == appsv1.DeploymentReplicaFailure && cond.Status == corev1.ConditionTrue {
+				return fmt.Sprintf("Its new pods are rejected: %s.", strings.TrimSuffix(check.Cut(cond.Message, 200), ".")), change.Describe(o.Object)
+			}
+		}
+	}
+	if newest := c.NewestReplica(); newest != c.Object && !facts.PodReady(newest) && c.RevisionOf(newest, o) != c.Revision(o) {
+		return fmt.Sprintf("This old pod stays until new pod %s is ready.", newest.Name), change.ExplainPod(newest.Namespace, newest.Name)
+	}
+	return "Its rollout has not replaced this pod yet.", change.Rollout("status", o.Object).Flags("--watch=false")
+}
+
+// unchanged plans to recreate the pod as it is.
+func (in intent) unchanged() plan {
+	c := in.pod
+	switch o := facts.WorkloadOf(c); {
+	case facts.IsStatic(c.Object):
+		return plan{summary: check.Sentences(in.summary, MoveManifest(c.Object))}
+	case facts.IsBare(c.Object):
+		return in.recreateBare("")
+	case o != nil && in.allReplicas && slices.Contains([]string{"Deployment", "StatefulSet", "DaemonSet"}, o.Kind) && len(followUpOf(c, o).steps) == 0:
+		return plan{summary: in.summary, steps: change.Rollout("restart", o.Object), delivery: byRollout}
+	}
+	d := deleting("", c.Object)
+	return plan{summary: in.summary, cautions: d.cautions, steps: d.steps, delivery: fromPodSpec}
+}
+
+// rolloutCounts are how many pods a rollout creates and how many old ones exist. With surge, each old pod stays until a new one is ready.
+func rolloutCounts(o *facts.Workload) (created, old int, surge bool) {
+	var wanted, present int32 = 1, 0
+	resolved := func(v *intstr.IntOrString, fallback intstr.IntOrString, roundUp bool) int {
+		n, _ := intstr.GetScaledValueFromIntOrPercent(intstr.ValueOrDefault(v, fallback), int(wanted), roundUp)
+		return n
+	}
+	switch {
+	case o.Deployment != nil:
+		d := o.Deployment
+		wanted, present = ptr.Deref(d.Spec.Replicas, 1), d.Status.Replicas
+		rolling, quarter := ptr.Deref(d.Spec.Strategy.RollingUpdate, appsv1.RollingUpdateDeployment{}), intstr.FromString("25%")
+		surge = d.Spec.Strategy.Type != appsv1.RecreateDeploymentStrategyType && resolved(rolling.MaxUnavailable, quarter, false) == 0 && resolved(rolling.MaxSurge, quarter, true) > 0
+	case o.StatefulSet != nil:
+		wanted, present = ptr.Deref(o.StatefulSet.Spec.Replicas, 1), o.StatefulSet.Status.Replicas
+	case o.DaemonSet != nil:
+		wanted, present = o.DaemonSet.Status.DesiredNumberScheduled, o.DaemonSet.Status.CurrentNumberScheduled
+		if rolling := o.DaemonSet.Spec.UpdateStrategy.RollingUpdate; rolling != nil {
+			surge = resolved(rolling.MaxSurge, intstr.FromInt32(0), true) > 0
+		}
+	default:
+		surge = o.Kind == "Deployment" // the default strategy, for up to three replicas
+	}
+	if wanted = max(wanted, 1); present <= 0 {
+		present = wanted
+	}
+	return int(wanted), int(present), surge
+}

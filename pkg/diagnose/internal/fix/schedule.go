@@ -1,0 +1,82 @@
+package fix
+
+import (
+	"fmt"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/policy"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// schedule checks that the nodes that were read take the new pods.
+func (v *verdict) schedule(surge bool) {
+	c, o := v.intent.pod, facts.WorkloadOf(v.intent.pod)
+	perNode := o != nil && o.Kind == "DaemonSet"
+	bound := v.plan.delivery == inPlace || v.plan.node != "" || c.NamedNode() != ""
+	pinned := c.Node.Name != "" && (bound || perNode || v.result.Spec.NodeSelector[corev1.LabelHostname] != "")
+	replaced := []*corev1.Pod{c.Object}
+	if v.plan.delivery == byRollout && !perNode {
+		replaced = facts.ReplicasOf(c)
+	}
+	leaving := replaced
+	if surge || v.plan.delivery == asCopy {
+		leaving = slices.DeleteFunc(slices.Clone(replaced), func(p *corev1.Pod) bool { return p == c.Object })
+	}
+	var slots, needed int64
+	var nearest facts.Misfit
+	var nearestNode string
+	tooLarge := true
+	for _, node := range c.CandidateNodes(v.result, pinned) {
+		fit, known := c.FitOn(node, leaving...)
+		if !known {
+			continue
+		}
+		n, by := facts.Replicas(v.result, fit)
+		if by.ExcludesNode() || bound && by.Predicate == facts.InterPodAffinity {
+			// The pod is on this node in spite of that, or its replacement bypasses the scheduler.
+			by = facts.Misfit{Predicate: facts.NodeResources}
+			n, by.Insufficient = fit.CapacityFor(v.result)
+		}
+		if slots += n; slots >= int64(max(len(replaced), 1)) {
+			v.passed = append(v.passed, report.CheckScheduler)
+			return
+		}
+		tooLarge = tooLarge && len(fit.Emptied().Insufficient(v.result)) > 0
+		for _, p := range replaced {
+			if p.Spec.NodeName == node.Name {
+				needed++
+			}
+		}
+		if nearestNode == "" || by.NearerThan(nearest) {
+			nearest, nearestNode = by, node.Name
+		}
+	}
+	switch {
+	case nearestNode == "":
+		v.lacks(notChecked(NodeUnreadable, "No node that could take the pod was read with its pods."))
+	case slots >= max(needed, 1):
+		v.passed = append(v.passed, report.CheckScheduler)
+	case pinned:
+		v.rejected = violation(nearest, nearestNode)
+	default:
+		v.unplaced, v.tooLarge = violation(nearest, nearestNode), tooLarge
+	}
+}
+
+// violation describes a misfit that depends on the node's pods.
+func violation(m facts.Misfit, node string) *policy.Violation {
+	v := &policy.Violation{Reason: NodeAllocatable, Resource: m.Resource, By: "node " + node}
+	switch m.Predicate {
+	case facts.NodePorts:
+		v.Reason, v.Detail = HostPortInUse, fmt.Sprintf("has host port %s in use by pod %s/%s", m.Port, m.Holder.Namespace, m.Holder.Name)
+	case facts.InterPodAffinity:
+		v.Reason, v.Detail = PodAntiAffinity, fmt.Sprintf("is excluded by anti-affinity with pod %s/%s", m.Holder.Namespace, m.Holder.Name)
+	default:
+		free := facts.Quantity(m.Resource, m.Free()/facts.RoundingUnit(m.Resource)*facts.RoundingUnit(m.Resource))
+		v.Detail = fmt.Sprintf("has too little unrequested %s (%s)", m.Resource, &free)
+	}
+	return v
+}

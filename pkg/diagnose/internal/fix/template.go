@@ -1,0 +1,173 @@
+package fix
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// template plans a change of the pod template of a workload.
+func (in intent) template(o *facts.Workload) plan {
+	c := in.pod
+	if o.Spec == nil {
+		if newer := in.newerReplica(); newer != "" {
+			return leftOver(c, fmt.Sprintf("%s already has the fix, as pod %s shows.", o.Title(), newer))
+		}
+		return in.editTemplate(o, change.SetResources(o.Object, in.want))
+	}
+	if in.want.OfContainer() && facts.ResourcesIn(o.Spec, in.want.Container) == nil {
+		return plan{summary: in.setIn(fmt.Sprintf("the configuration of the admission webhook that adds container %s, which is not in the template of %s", in.want.Container, o.Title())),
+			unchecked: notChecked(EditDoesNotApply, "The template of %s has no container %s.", o.Title(), in.want.Container)}
+	}
+	missing, has := in.against(o)
+	if missing.Empty() {
+		return in.alreadyIn(o, has)
+	}
+	if len(has) > 0 && c.Revision(o) == facts.OutdatedRevision {
+		in.summary += fmt.Sprintf(" The template already has %s.", check.Join(has))
+	}
+	in.want = missing
+	return in.editTemplate(o, change.SetResources(o.Object, missing))
+}
+
+// editTemplate adds to an edit of the template what brings it to the pod, or says where to make it if a command would be undone.
+func (in intent) editTemplate(o *facts.Workload, edit change.Steps) plan {
+	next := followUpOf(in.pod, o)
+	p := plan{summary: check.Sentences(in.summary, next.why), cautions: next.cautions, steps: edit.Then(next.steps), delivery: byRollout, applies: in.want}
+	if where := in.pod.SourceOf(o); where != "" {
+		p.summary, p.steps = check.Sentences(in.pasteIn(where), next.byHand), edit.InSource()
+		if len(next.cautionsByHand) > 0 {
+			p.cautions = next.cautionsByHand
+		}
+	}
+	if o.Spec == nil {
+		p.unchecked = notChecked(OwnerUnreadable, "%s was not read, so its template and update strategy are not known.", o.Title())
+		if o.Kind == "CronJob" { // only the Job's name says that there is one
+			p.summary, p.steps = in.setIn(o.Title()+", which by its name created the Job"), edit.Manual()
+		}
+	}
+	return p
+}
+
+// against splits the change into what the template lacks, and what it has already. A value that goes further in the
+// direction of the change counts as there, so that a fix never takes back an earlier one.
+func (in intent) against(o *facts.Workload) (missing change.Resources, has []string) {
+	c := in.pod
+	split := func(want, now, template corev1.ResourceList, kind string) corev1.ResourceList {
+		lacks := corev1.ResourceList{}
+		for _, name := range slices.Sorted(maps.Keys(want)) {
+			q := want[name]
+			current, set := now[name]
+			direction := 1
+			if set && q.Cmp(current) < 0 {
+				direction = -1
+			}
+			switch written, ok := template[name]; {
+			case ok && written.Cmp(q)*direction >= 0:
+				has = append(has, fmt.Sprintf("a %s %s of %s", name, kind, &written))
+			case !ok && set && kind == "limit" && direction > 0 && c.Revision(o) == facts.OutdatedRevision && !c.DefaultLimit(in.want.Container, name):
+				has = append(has, fmt.Sprintf("no %s limit", name))
+			default:
+				lacks[name] = q
+			}
+		}
+		return lacks
+	}
+	both := func(want, now, template corev1.ResourceRequirements) corev1.ResourceRequirements {
+		requests := facts.Merged(template.Limits, template.Requests) // a missing request defaults to the limit
+		if in.ownRequest {
+			requests = template.Requests
+		}
+		return corev1.ResourceRequirements{Requests: split(want.Requests, now.Requests, requests, "request"), Limits: split(want.Limits, now.Limits, template.Limits, "limit")}
+	}
+	missing = in.want
+	missing.Pod = both(in.want.Pod, facts.PodLevel(&c.Object.Spec), facts.PodLevel(o.Spec))
+	if in.want.OfContainer() {
+		missing.Own = both(in.want.Own, *facts.ResourcesIn(&c.Object.Spec, in.want.Container), *facts.ResourcesIn(o.Spec, in.want.Container))
+		missing.Env = slices.DeleteFunc(slices.Clone(in.want.Env), func(e corev1.EnvVar) bool {
+			set := slices.Contains(facts.ContainerIn(o.Spec, in.want.Container).Env, e)
+			if set {
+				has = append(has, e.Name+"="+change.Quote(e.Value))
+			}
+			return set
+		})
+		if k := facts.ContainerIn(o.Spec, in.want.Container); in.want.OfProbes() && facts.StartAllowance(k) >= facts.StartAllowance(&corev1.Container{StartupProbe: in.want.StartupProbe, LivenessProbe: in.want.LivenessProbe}) {
+			missing.StartupProbe, missing.LivenessProbe, has = nil, nil, append(has, "probes that allow "+check.Lasted(facts.StartAllowance(k))+" to start")
+		}
+	}
+	for _, v := range o.Spec.Volumes {
+		switch {
+		case v.Name != in.want.Volume || v.EmptyDir == nil:
+		case in.want.OnDisk:
+			if v.EmptyDir.Medium == corev1.StorageMediumDefault {
+				missing.Volume, missing.OnDisk, has = "", false, append(has, "volume "+v.Name+" on disk")
+			}
+		case v.EmptyDir.SizeLimit != nil && v.EmptyDir.SizeLimit.Cmp(in.want.SizeLimit) >= 0:
+			missing.Volume, missing.MountPath, has = "", "", append(has, "a sizeLimit of "+v.EmptyDir.SizeLimit.String())
+		}
+	}
+	return missing, has
+}
+
+// alreadyIn explains why a template that has the fix has not reached the pod.
+func (in intent) alreadyIn(o *facts.Workload, has []string) plan {
+	c := in.pod
+	if in.sameAsPod() {
+		return intent{pod: c, summary: in.summary, newPod: true}.unchanged()
+	}
+	said := fmt.Sprintf("%s already has %s.", o.Title(), check.Join(has))
+	switch {
+	case o.Kind == "CronJob":
+		return plan{summary: said + " Its next Job gets that.", delivery: fromTemplate}
+	case c.Ended():
+		return leftOver(c, said)
+	case c.Revision(o) == facts.CurrentRevision:
+		return plan{summary: said + " The pod is of that revision, so an admission webhook or an in-place resize changed it: correct the value there.",
+			steps: change.Get(change.Pod(c.Object.Namespace, c.Object.Name)).Flags("--show-managed-fields"), unchecked: notChecked(PodDiffersFromTemplate, "Something changes the pods of %s after the template.", o.Title())}
+	}
+	next := followUpOf(c, o)
+	if len(next.steps) > 0 {
+		return plan{summary: check.Sentences(said, next.why), cautions: next.cautions, steps: next.steps, delivery: byRollout}
+	}
+	why, look := stalled(c, o)
+	return plan{summary: check.Sentences(said, why), steps: look}
+}
+
+// sameAsPod reports whether the pod's spec has the values already, so that only a new pod is wanted.
+func (in intent) sameAsPod() bool {
+	spec := in.pod.Object.Spec.DeepCopy()
+	applyTo(spec, in.want)
+	return in.want.Volume == "" && len(in.want.Env) == 0 && !in.want.OfProbes() && equality.Semantic.DeepEqual(*spec, in.pod.Object.Spec)
+}
+
+func leftOver(c *facts.Pod, said string) plan {
+	return plan{summary: said + " This pod is left over from before: delete it.", cautions: report.Warn(report.CautionDataLoss, "Its logs are deleted with it."), steps: change.Delete(change.Pod(c.Object.Namespace, c.Object.Name))}
+}
+
+// newerReplica names the newest pod of the workload if it is of another revision and has the fix that an ended pod lacks.
+func (in intent) newerReplica() string {
+	c := in.pod
+	has := func(pod *corev1.Pod) bool {
+		r := facts.ResourcesIn(&pod.Spec, in.want.Container)
+		return r != nil && facts.Covers(r.Requests, in.want.Own.Requests) && facts.Covers(r.Limits, in.want.Own.Limits)
+	}
+	if !c.Ended() || has(c.Object) {
+		return ""
+	}
+	revision := func(p *corev1.Pod) string {
+		return p.Labels[appsv1.DefaultDeploymentUniqueLabelKey] + p.Labels[appsv1.ControllerRevisionHashLabelKey]
+	}
+	if newest := c.NewestReplica(); revision(newest) != revision(c.Object) && has(newest) {
+		return newest.Name
+	}
+	return ""
+}

@@ -1,0 +1,198 @@
+package fix
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/drain"
+	"github.com/noderes/kubectl-noderes/pkg/internal/mask"
+	"github.com/noderes/kubectl-noderes/pkg/internal/program"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
+)
+
+// Undoer gives the undo of fixes that are applied one after the other, starting from a snapshot.
+type Undoer struct {
+	store  stored
+	ledger *change.Ledger
+}
+
+// NewUndoer takes a nil snapshot for one without objects.
+func NewUndoer(s *snapshot.Snapshot) Undoer { return Undoer{stored{s}, change.NewLedger(stored{s})} }
+
+// Undo is nil for steps that change nothing. The cautions are returned with a warning of what cannot be taken back.
+func (u Undoer) Undo(steps change.Steps, cautions report.Cautions) (*report.Undo, report.Cautions) {
+	undo := u.ledger.Undo(steps)
+	irreversible := strings.Join(slices.Concat(undo.Lost, undo.Unknown), " ")
+	if len(undo.Steps) == 0 && irreversible == "" {
+		return nil, cautions
+	}
+	if !cautions.Has(report.CautionDataLoss, report.CautionRestart, report.CautionAvailability, report.CautionRollout) { // these name the loss
+		cautions = cautions.Warn(report.CautionNoUndo, strings.Join(undo.Lost, " "))
+	}
+	cautions = cautions.Warn(report.CautionNoUndo, strings.Join(undo.Unknown, " "))
+	back := u.store.withoutReplacedPods(steps, undo.Steps)
+	return &report.Undo{Command: back.String(), Edits: back.Edits(), Condition: strings.Join(undo.Conditions, " "), Irreversible: irreversible}, cautions
+}
+
+// UndoSettings adds to the undo of a fix, which may be nil, how to restore the settings that the user makes by hand.
+func UndoSettings(undo *report.Undo, settings []report.Setting) *report.Undo {
+	if len(settings) == 0 {
+		return undo
+	}
+	out := *cmp.Or(undo, &report.Undo{})
+	for _, s := range settings {
+		back := "Set " + s.Name + " back to " + s.Was + "."
+		if s.Was == "" {
+			back = "Restore the earlier value of " + s.Name + ", or remove the setting if there was none. That value was not read, so note it first."
+		}
+		out.Manual = check.Sentences(out.Manual, back)
+	}
+	return &out
+}
+
+// stored is the [change.Store] of a snapshot.
+type stored struct{ s *snapshot.Snapshot }
+
+// withoutReplacedPods drops the patches of pods that the rollout of the fix has deleted. Their template restores them.
+func (st stored) withoutReplacedPods(fix, undo change.Steps) change.Steps {
+	rolled := map[change.Object]bool{}
+	for _, e := range fix.Edits() {
+		restores := func(step change.Step) bool { // nothing does if the template stays as it is
+			return len(step.Edits) > 0 && step.Edits[0].Object == e.Object || change.Rollout("undo", e.Object).Equal(change.Steps{step})
+		}
+		if e.RollsOut() && slices.ContainsFunc(undo, restores) {
+			rolled[e.Object] = true
+		}
+	}
+	return slices.DeleteFunc(undo, func(step change.Step) bool {
+		if len(rolled) == 0 || len(step.Edits) != 1 || step.Edits[0].Kind != "Pod" || step.Edits[0].Type != change.TypeMerge {
+			return false
+		}
+		pod := facts.FindNamed(st.s.Pods, step.Edits[0].Namespace, step.Edits[0].Name)
+		if pod == nil {
+			return false
+		}
+		ref, _ := workload.Of(&pod.ObjectMeta)
+		return rolled[facts.ObjectOf(ref)]
+	})
+}
+
+func (st stored) ObjectJSON(o change.Object) ([]byte, error) {
+	switch {
+	case st.s == nil:
+		return nil, snapshot.ErrNoTarget
+	case o.Kind == change.KubeletKind:
+		return st.kubeletConfig(o.Name)
+	}
+	return st.s.ObjectJSON(o)
+}
+
+func (st stored) kubeletConfig(node string) ([]byte, error) {
+	files := st.s.Node(node)
+	data, _, err := (&facts.Node{Files: files, FS: files.Files()}).KubeletConfig() // NewNode would read all of its files
+	var served struct{ KubeletConfig json.RawMessage }
+	if err = errors.Join(err, json.Unmarshal(data, &served)); served.KubeletConfig != nil {
+		data = served.KubeletConfig
+	}
+	return data, err
+}
+
+// reducedFields lose a part of their content in a snapshot, see pkg/collect/allowlist.txt. So do the pod specs of some workloads.
+var reducedFields = []string{"template", "containers", "initContainers", "volumes", "env", "command", "args", "exec", "httpGet", "lifecycle"}
+
+// Exact knows what the collector keeps. It also holds for saved files, which it cannot tell from collected ones.
+func (st stored) Exact(o change.Object, path []string, value any) bool {
+	field, parent := path[len(path)-1], ""
+	if len(path) > 1 {
+		parent = path[len(path)-2]
+	}
+	text, isText := value.(string)
+	template := slices.Index(path, "template")
+	inPodSpec := template >= 0 && slices.Contains(path[template:], "spec")
+	switch {
+	case inPodSpec && !st.hasPodSpec(o):
+		return false
+	case parent == "spec" && field == "replicas":
+		return value != nil // the API server always sets it
+	case parent == "annotations" && value == nil:
+		return keptAnnotation(field)
+	case parent == "env" && field == "value": // of several options, some may be dropped or in another order
+		return isText && text != "" && !strings.ContainsAny(text, " ,") && !strings.Contains(text, program.Omitted) && whole(value)
+	case field == "command", field == "args", parent == "httpGet":
+		return false
+	case value == nil:
+		return field != "template"
+	}
+	return whole(map[string]any{field: value})
+}
+
+// whole reports whether nothing in a value can have been masked or reduced.
+func whole(value any) bool {
+	switch v := value.(type) {
+	case string:
+		return !strings.Contains(v, mask.Masked)
+	case []any:
+		return !slices.ContainsFunc(v, func(item any) bool { return !whole(item) })
+	case map[string]any:
+		for field, below := range v {
+			if slices.Contains(reducedFields, field) || field == "annotations" || !whole(below) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// hasPodSpec is false for a workload of a cluster-wide list, whose template has only its metadata.
+func (st stored) hasPodSpec(o change.Object) bool {
+	kind, isWorkload := workload.Selectable(o.Kind)
+	if !isWorkload {
+		return true
+	}
+	for w := range facts.WorkloadsOfKind(st.s, kind) {
+		if w.Object == o {
+			return w.Spec != nil
+		}
+	}
+	return false
+}
+
+// keptAnnotation reports whether a snapshot has an annotation if the object does.
+func keptAnnotation(key string) bool {
+	return strings.HasPrefix(key, "karpenter.sh/") || strings.HasPrefix(key, "cluster-autoscaler.kubernetes.io/") ||
+		slices.ContainsFunc(injectors, func(i injector) bool {
+			return slices.Contains(slices.AppendSeq(slices.Collect(maps.Values(i.requests)), maps.Values(i.limits)), key)
+		})
+}
+
+// Refuses has the rules of ValidatePodResize that allow a resize in one direction only.
+func (st stored) Refuses(edit, inverse change.Edit) string {
+	if edit.Subresource != "resize" {
+		return ""
+	}
+	if strings.Contains(string(inverse.Patch), ":null") {
+		return "A resize cannot remove a request or limit again: only a new pod can."
+	}
+	var resized corev1.Pod
+	pod := facts.FindNamed(st.s.Pods, edit.Namespace, edit.Name)
+	if minor := drain.MinorOf(st.s.Manifest().Server); pod == nil || minor != minorWithoutMemoryDecrease || json.Unmarshal(edit.Patch, &resized) != nil {
+		return ""
+	}
+	for _, k := range slices.Concat(resized.Spec.InitContainers, resized.Spec.Containers) {
+		if was := facts.ContainerIn(&pod.Spec, k.Name); was != nil && k.Resources.Limits.Memory().Cmp(*was.Resources.Limits.Memory()) > 0 && !restartsOnResize(was, corev1.ResourceMemory) {
+			return "Kubernetes 1.33 cannot lower the memory limit again: only a new pod can."
+		}
+	}
+	return ""
+}

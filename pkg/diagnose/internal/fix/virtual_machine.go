@@ -1,0 +1,21 @@
+package fix
+
+import (
+	"fmt"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+)
+
+// changeOfMachine says how the pod of a virtual machine comes to a change. KubeVirt computes its resources: those of
+// container compute from the guest's, those of the others from its own configuration. An instance cannot be changed.
+func changeOfMachine(machine string, in change.Resources, summary string) string {
+	if in.Container != "compute" {
+		return fmt.Sprintf("Set %s in supportContainerResources of the KubeVirt object, and restart machine %s. %s", in, machine, summary)
+	}
+	if _, memory := in.Own.Limits[corev1.ResourceMemory]; memory {
+		return fmt.Sprintf("Give QEMU more headroom: in VirtualMachine %s set the memory limit further above domain.memory.guest, or raise additionalGuestMemoryOverheadRatio of the KubeVirt object. Then restart the machine.", machine)
+	}
+	return fmt.Sprintf("%s Make the change in the domain of VirtualMachine %s, to which KubeVirt adds its overhead, and restart the machine.", summary, machine)
+}

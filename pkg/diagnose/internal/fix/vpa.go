@@ -1,0 +1,173 @@
+package fix
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+	"k8s.io/utils/ptr"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
+)
+
+const vpaKind = "VerticalPodAutoscaler"
+
+// vpa is what the VerticalPodAutoscaler that has updated a pod does to one of its containers.
+type vpa struct {
+	change.Object
+	// notes are what its webhook did to this pod, such as "memory request" or "cpu capped to maxAllowed".
+	notes []string
+	// spec is nil if the object was not read. Otherwise it decides, because the next pod is admitted by it.
+	spec   *vpaSpec
+	policy vpaPolicy
+}
+
+type vpaSpec struct {
+	UpdatePolicy   struct{ UpdateMode string }
+	ResourcePolicy struct{ ContainerPolicies []json.RawMessage }
+}
+
+type vpaPolicy struct {
+	ContainerName, Mode, ControlledValues string
+	ControlledResources                   *[]corev1.ResourceName
+	MinAllowed, MaxAllowed                corev1.ResourceList
+	// fields are all of the entry.
+	fields map[string]any
+}
+
+func decodeVPAPolicy(entry json.RawMessage) (p vpaPolicy) {
+	if json.Unmarshal(entry, &p) != nil || json.Unmarshal(entry, &p.fields) != nil {
+		return vpaPolicy{}
+	}
+	return p
+}
+
+// vpaOf is nil if no VerticalPodAutoscaler has updated the pod.
+func vpaOf(c *facts.Pod, container string) *vpa {
+	name, updates := workload.VPAUpdates(&c.Object.ObjectMeta)
+	k, known := c.ContainerNamed(container)
+	if name == "" || !known || k.Init {
+		return nil
+	}
+	v := &vpa{Object: change.Object{APIVersion: "autoscaling.k8s.io/v1", Kind: vpaKind, Namespace: c.Object.Namespace, Name: name}}
+	for part := range strings.SplitSeq(updates, "; ") {
+		if notes, ok := strings.CutPrefix(part, fmt.Sprintf("container %d: ", k.Index)); ok {
+			v.notes = strings.Split(notes, ", ")
+		}
+	}
+	var object struct{ Spec *vpaSpec }
+	if data, err := (stored{c.Snap}).ObjectJSON(v.Object); err != nil || json.Unmarshal(data, &object) != nil || object.Spec == nil {
+		return v
+	}
+	v.spec = object.Spec
+	for _, entry := range v.spec.ResourcePolicy.ContainerPolicies {
+		if p := decodeVPAPolicy(entry); p.ContainerName == container || p.ContainerName == "*" && v.policy.ContainerName == "" {
+			v.policy = p
+		}
+	}
+	return v
+}
+
+// controls reports whether the VPA overwrites the request and the limit of a resource.
+func (v *vpa) controls(name corev1.ResourceName) (request, limit bool) {
+	if v.spec == nil {
+		return slices.Contains(v.notes, string(name)+" request"), slices.Contains(v.notes, string(name)+" limit")
+	}
+	resources := ptr.Deref(v.policy.ControlledResources, []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory})
+	request = v.spec.UpdatePolicy.UpdateMode != "Off" && v.policy.Mode != "Off" && slices.Contains(resources, name)
+	return request, request && v.policy.ControlledValues != "RequestsOnly"
+}
+
+// bounds are the fields of the policy that make the VPA set a request. It rejects a minAllowed above maxAllowed.
+func (v *vpa) bounds(name corev1.ResourceName, now, request resource.Quantity) []string {
+	moved, opposite, bound, direction := "minAllowed", "maxAllowed", v.policy.MaxAllowed, 1
+	if request.Cmp(now) < 0 {
+		moved, opposite, bound, direction = "maxAllowed", "minAllowed", v.policy.MinAllowed, -1
+	}
+	q, set := bound[name]
+	if set && request.Cmp(q) == direction || v.spec == nil && slices.Contains(v.notes, string(name)+" capped to "+opposite) {
+		return []string{moved, opposite}
+	}
+	return []string{moved}
+}
+
+// edit sets bounds in a container's policy. A patch replaces the list, so it has the other entries too if they were read.
+func (v *vpa) edit(container string, bounds map[string]corev1.ResourceList) change.Steps {
+	entry := map[string]any{}
+	maps.Copy(entry, v.policy.fields) // an entry of its own replaces that of "*"
+	entry["containerName"] = container
+	for field, old := range map[string]corev1.ResourceList{"minAllowed": v.policy.MinAllowed, "maxAllowed": v.policy.MaxAllowed} {
+		if len(bounds[field]) > 0 {
+			entry[field] = facts.Merged(old, bounds[field])
+		}
+	}
+	list := []any{entry}
+	for _, other := range ptr.Deref(v.spec, vpaSpec{}).ResourcePolicy.ContainerPolicies {
+		if decodeVPAPolicy(other).ContainerName != container {
+			list = append(list, other)
+		}
+	}
+	return change.MergePatch(v.Object, change.Field(list, "spec", "resourcePolicy", "containerPolicies"))
+}
+
+// autoscaled plans a change of values that a VerticalPodAutoscaler overwrites in every new pod. The VPA decides the request, and
+// scales a limit that it controls with it. ok is false if all of the change belongs in the template.
+func (in intent) autoscaled(o *facts.Workload) (p plan, ok bool) {
+	v, want := vpaOf(in.pod, in.want.Container), in.want.Own
+	if v == nil {
+		return p, false
+	}
+	k, _ := in.pod.ContainerNamed(in.want.Container)
+	bounds, applies, rest := map[string]corev1.ResourceList{}, in.want, in.want
+	rest.Own = *want.DeepCopy()
+	var settings []string
+	for _, name := range slices.Sorted(maps.Keys(facts.Merged(want.Requests, want.Limits))) {
+		now, limit, request := k.Resources.Requests[name], k.Resources.Limits[name], want.Requests[name]
+		setsRequest, setsLimit := v.controls(name)
+		switch wanted, limited := want.Limits[name]; {
+		case limited && setsLimit && !limit.IsZero() && !now.IsZero():
+			request = facts.RoundedUp(name, now.AsApproximateFloat64()*wanted.AsApproximateFloat64()/limit.AsApproximateFloat64())
+		case limited && !wanted.Equal(limit), !setsRequest, request.IsZero(): // no request moves a limit that is the template's
+			continue
+		}
+		for _, field := range v.bounds(name, now, request) {
+			bounds[field] = facts.Merged(bounds[field], corev1.ResourceList{name: request})
+			settings = append(settings, fmt.Sprintf("%s.%s: %s", field, name, &request))
+		}
+		applies.Own.Requests = facts.Merged(applies.Own.Requests, corev1.ResourceList{name: request})
+		delete(rest.Own.Requests, name)
+		delete(rest.Own.Limits, name)
+	}
+	if len(settings) == 0 {
+		return p, false
+	}
+	p = plan{steps: v.edit(k.Name, bounds).Manual(), delivery: fromPodSpec, applies: applies, summary: fmt.Sprintf(
+		"%s To apply it, set %s for container %s in the containerPolicies of %s %s, which overrides the template, then recreate the pod.", in.summary, check.Join(settings), k.Name, vpaKind, check.Cut(v.Name, 80))}
+	if !rest.Empty() {
+		p.summary, p.steps = fmt.Sprintf("%s Also set %s in %s.", p.summary, rest, o.Title()), p.steps.Then(change.SetResources(o.Object, rest).Manual())
+	}
+	if v.spec == nil {
+		p.cautions = report.Warn(report.CautionOverwrite, "Keep the other containerPolicies, which the edit in -o patch would replace, and keep minAllowed below maxAllowed.")
+	}
+	return p, true
+}
+
+// overriddenRequest names the VerticalPodAutoscaler that overwrites a request which the change writes into the template.
+func (in intent) overriddenRequest() (name string, ok bool) {
+	if v := vpaOf(in.pod, in.want.Container); v != nil {
+		for r := range in.want.Own.Requests {
+			if request, _ := v.controls(r); request {
+				return check.Cut(v.Name, 80), true
+			}
+		}
+	}
+	return "", false
+}

@@ -1,0 +1,102 @@
+package diagnose
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown/turnover"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// blockerHeadlines say of so many nodes of a pool what blocks them.
+var blockerHeadlines = map[report.Code]string{
+	report.PDBBlocks:                   "PodDisruptionBudgets block %s",
+	report.SeveralPDBs:                 "overlapping PodDisruptionBudgets block %s",
+	report.PodDoNotDisrupt:             "karpenter.sh/do-not-disrupt on pods blocks %s",
+	report.NodeDoNotDisrupt:            "karpenter.sh/do-not-disrupt is set on %s",
+	report.ConsolidateAfterRunning:     "consolidateAfter has not elapsed on %s",
+	report.DestinationConsolidateAfter: "consolidateAfter of other nodes blocks %s",
+	report.CAPodNotSafeToEvict:         "safe-to-evict annotations on pods block %s",
+	report.CAPodWithoutController:      "pods without a known controller block %s",
+	report.CASystemPodWithoutPDB:       "kube-system pods without a PodDisruptionBudget block %s",
+	report.CALocalStorage:              "pods with local storage block %s",
+	report.PodsFitNowhere:              "spec.limits prevents the replacement of %s",
+}
+
+// describePool turns an answer about one of the pool's nodes into one about the pool, and adds its size.
+func describePool(about string, pool *report.PoolSummary, findings []report.Finding, lead int, out *check.Draft) {
+	of := func(nodes int) string { return fmt.Sprintf("%d of %s", nodes, check.Plural(pool.Now.Nodes, "node")) }
+	f := findings[lead]
+	blocked := scaledown.CountNodes(pool, func(v report.NodeVerdict) bool { return slices.Contains(v.Blockers, f.Code) })
+	headline := ""
+	switch format := blockerHeadlines[f.Code]; {
+	case format != "" && blocked > 0:
+		headline, out.Figures = fmt.Sprintf(format, of(blocked)), nil
+	case f.Reason == "ExcludedByRequirement", f.Code == report.CAMinSize:
+		headline = f.Headline
+	case f.Code.Has(report.Need) && scaledown.NeededNodes(pool) > 0:
+		needed := scaledown.NeededNodes(pool)
+		headline, out.Figures = of(needed)+check.Verb(needed, " is", " are")+" needed with current requests and settings", nil
+		if fix := check.FixOf(out.Remedies); fix == nil || len(fix.Edits) == 0 || fix.Check != nil && fix.Check.Reason == scaledown.ReasonFreesNothing {
+			out.Remedies = []report.Remedy{{Summary: "No change is needed, unless the pods can run with lower requests or fewer scheduling constraints."}}
+		}
+	case f.Code == report.ProbablyRemovable:
+		headline, out.Figures = "no known blocker on "+of(scaledown.CountNodes(pool, func(v report.NodeVerdict) bool {
+			return (v.Verdict == report.FateDeleted || v.Verdict == report.FateReplaced) && v.StaysAfter == "" && len(v.Blockers) == 0
+		})), nil
+		out.Title, out.Remedies = "", nil
+	case f.Subject.Kind == "Node" && scaledown.AboutSize(f):
+		headline = check.Headline("node " + f.Subject.Name + ": " + out.Headline)
+	}
+	if headline != "" {
+		out.About, out.Headline = about, headline
+	}
+	out.Figures = slices.Insert(slices.Clone(out.Figures), 0, report.Figure{Name: "nodes", Text: poolSizeText(pool)})
+	if note := turnoverNote(pool.Turnover); note != "" {
+		out.Figures = append(out.Figures, report.Figure{Name: "note", Text: note})
+	}
+	for i, other := range findings {
+		listed := slices.ContainsFunc(pool.Causes, func(c report.PoolCause) bool { return c.Code == other.Code })
+		moot := other.Code.Has(report.Liftable) && other.Role == report.RoleContext
+		if i != lead && (listed || moot || other.Code.Has(report.Need) || coveredByNeed(f, other) || slices.Contains([]report.Code{report.DriftQueued, report.ProbablyRemovable, report.BudgetsOpen}, other.Code)) {
+			findings[i].Repeats = true
+		}
+	}
+}
+
+// sizeText is the size of a pool now, and where it settles.
+func poolSizeText(pool *report.PoolSummary) string {
+	size := func(s report.PlanSize) string {
+		if cost := scaledown.CostText(s); cost != "" {
+			return fmt.Sprintf("%d (%s)", s.Nodes, cost)
+		}
+		return fmt.Sprint(s.Nodes)
+	}
+	text := size(pool.Now)
+	if pool.Drifted > 0 {
+		text += fmt.Sprintf(", %d drifted", pool.Drifted)
+	}
+	switch {
+	case pool.Bounded:
+		return text + "; too large to forecast here, run plan"
+	case pool.Settled == nil:
+		return text
+	case size(*pool.Settled) == size(pool.Now):
+		return text + "; no removal expected now"
+	}
+	return text + "; expected to scale down to " + size(*pool.Settled)
+}
+
+// turnoverNote is empty if turnover is high, because a finding then has the counts.
+func turnoverNote(t *report.Turnover) string {
+	switch {
+	case t == nil || t.High:
+		return ""
+	case t.Source == turnover.FromEvents:
+		return "Nodes disrupted recently, by reason: " + scaledown.Disruptions(t.Nodes) + "."
+	}
+	return fmt.Sprintf("Disrupted in %s: %s. Turnover is not high.", scaledown.Span(t.Until.Sub(t.From.Time)), cmp.Or(scaledown.Disruptions(t.Nodes), "no nodes"))
+}
