@@ -28,7 +28,7 @@ func InspectNamed(namespace, verb string, object []string, args ...string) Steps
 }
 
 func on(effect Effect, verb string, o Object, args ...string) Steps {
-	return named(effect, o.Namespace, verb, o.arguments(), args)
+	return named(effect, o.Namespace, verb, arguments(o), args)
 }
 
 // named is "kubectl VERB OBJECT ARGS". The verb may be several words. Names can also come from messages and logs, which the

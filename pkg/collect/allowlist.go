@@ -1,121 +1,26 @@
 package collect
 
 import (
-	_ "embed"
 	"slices"
 	"strings"
-	"sync"
 
+	"github.com/noderes/kubectl-noderes/pkg/internal/allowlist"
 	"github.com/noderes/kubectl-noderes/pkg/internal/mask"
 )
-
-//go:embed allowlist.txt
-var allowlistText string
 
 // neighbour prefixes the sections for objects that were not asked about.
 const neighbour = "neighbour-"
 
-// A rule says what is kept of a JSON value: all of it if the rule is the zero value.
-type rule struct {
-	filter string
-	fields map[string]*rule
-}
-
-// A keySet matches strings exactly, or by prefix where an entry ends in "*".
-type keySet struct {
-	exact    map[string]bool
-	prefixes []string
-}
-
-func newKeySet(entries []string) keySet {
-	set := keySet{exact: map[string]bool{}}
-	for _, entry := range entries {
-		if prefix, ok := strings.CutSuffix(entry, "*"); ok {
-			set.prefixes = append(set.prefixes, prefix)
-		} else {
-			set.exact[entry] = true
-		}
-	}
-	return set
-}
-
-func (s keySet) has(key string) bool {
-	return s.exact[key] || slices.ContainsFunc(s.prefixes, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
-}
-
-// An allowlist is the parsed allowlist.txt.
-type allowlist struct {
-	sections           map[string]*rule
-	annotations, stock keySet
-}
-
-var allowed = sync.OnceValue(func() *allowlist {
-	words := sectionWords(allowlistText)
-	a := &allowlist{sections: map[string]*rule{}, annotations: newKeySet(words["annotation-keys"]), stock: newKeySet(words["stock-reasons"])}
-	for name := range words {
-		a.sections[name] = &rule{}
-	}
-	for name, section := range a.sections {
-		a.fill(section, name, words)
-	}
-	return a
-})
-
-// sectionWords splits the text into the words of each section.
-func sectionWords(text string) map[string][]string {
-	words, section := map[string][]string{}, ""
-	for line := range strings.Lines(text) {
-		line, _, _ = strings.Cut(line, "#")
-		for word := range strings.FieldsSeq(line) {
-			if name, ok := strings.CutSuffix(word, ":"); ok {
-				section = name
-			} else {
-				words[section] = append(words[section], word)
-			}
-		}
-	}
-	return words
-}
-
-func (a *allowlist) fill(into *rule, section string, words map[string][]string) {
-	for _, word := range words[section] {
-		if included, ok := strings.CutPrefix(word, "+"); ok {
-			a.fill(into, included, words)
-			continue
-		}
-		path, name, _ := strings.Cut(word, "=")
-		leaf := a.sections[name]
-		if leaf == nil {
-			leaf = &rule{filter: name}
-		}
-		into.put(strings.Split(path, "."), leaf)
-	}
-}
-
-func (r *rule) put(path []string, leaf *rule) {
-	if r.fields == nil {
-		r.fields = map[string]*rule{}
-	}
-	if len(path) == 1 {
-		r.fields[path[0]] = leaf
-		return
-	}
-	if r.fields[path[0]] == nil {
-		r.fields[path[0]] = &rule{}
-	}
-	r.fields[path[0]].put(path[1:], leaf)
-}
-
-// apply prunes a value in place and returns it, or nil if nothing of it is kept. Parent is the object that holds the value, and
+// prune reduces a value in place and returns it, or nil if nothing of it is kept. Parent is the object that holds the value, and
 // program the settings of the pod or template that it is part of.
-func (r *rule) apply(value any, parent map[string]any, program *settings) any {
-	if r.fields == nil && r.filter != "empty" {
-		return filter(r.filter, value, parent, program)
+func prune(r *allowlist.Rule, value any, parent map[string]any, program *settings) any {
+	if r.Fields == nil && r.Filter != "empty" {
+		return filter(r.Filter, value, parent, program)
 	}
 	switch v := value.(type) {
 	case []any:
 		for i := range v {
-			v[i] = r.apply(v[i], parent, program)
+			v[i] = prune(r, v[i], parent, program)
 		}
 		return slices.DeleteFunc(v, func(item any) bool { return item == nil })
 	case map[string]any:
@@ -123,12 +28,12 @@ func (r *rule) apply(value any, parent map[string]any, program *settings) any {
 			program = settingsOf(meta)
 		}
 		for key, field := range v {
-			sub := r.fields[key]
+			sub := r.Fields[key]
 			if sub == nil {
-				sub = r.fields["*"]
+				sub = r.Fields["*"]
 			}
 			if sub != nil {
-				field = sub.apply(field, v, program)
+				field = prune(sub, field, v, program)
 			}
 			if sub == nil || field == nil {
 				delete(v, key)
@@ -192,7 +97,7 @@ func specWriters(entries []any) any {
 func redactAnnotations(value any) any {
 	annotations, _ := value.(map[string]any)
 	for key, v := range annotations {
-		if text, ok := v.(string); ok && allowed().annotations.has(key) {
+		if text, ok := v.(string); ok && allowlist.KeepsAnnotation(key) {
 			annotations[key] = mask.Text(text)
 		} else {
 			delete(annotations, key)
@@ -206,7 +111,7 @@ func redactAnnotations(value any) any {
 
 // stockMessage is a neighbour's message if Kubernetes wrote it from a fixed template, and otherwise "".
 func stockMessage(message, reason, conditionType string) string {
-	fromTemplate := allowed().stock.has(reason) || allowed().stock.has(conditionType)
+	fromTemplate := allowlist.IsStockReason(reason) || allowlist.IsStockReason(conditionType)
 	if message == "" || !fromTemplate {
 		return ""
 	}

@@ -22,6 +22,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/internal/allowlist"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
@@ -118,7 +119,7 @@ var (
 
 func checkMarkers(t *testing.T, section string, data []byte) {
 	t.Helper()
-	paths := documented(sectionWords(allowlistText), section, "")
+	paths := documented(allowlist.Words(), section, "")
 	if !bytes.Contains(data, []byte("MARK(metadata.name)")) {
 		t.Errorf("%s: the object is lost: %s", section, data)
 	}
@@ -150,7 +151,7 @@ func TestMarkersSurviveOnlyOnTheAllowlist(t *testing.T) {
 			t.Fatal(err)
 		}
 		reduced := resource
-		if allowed().sections[neighbour+resource] != nil {
+		if allowlist.Section(neighbour+resource) != nil {
 			reduced = neighbour + resource
 		}
 		for as, section := range map[rank]string{own: resource, ofNode: reduced, ofCluster: reduced} {
@@ -203,7 +204,7 @@ func passOn(t *testing.T, asked bool, files map[string]string) *snapshot.Snapsho
 
 // A misspelt section or filter would drop its field without a word.
 func TestAllowlistNamesExist(t *testing.T) {
-	words := sectionWords(allowlistText)
+	words := allowlist.Words()
 	for section, list := range words {
 		for _, word := range list {
 			_, name, _ := strings.Cut(word, "=")

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/noderes/kubectl-noderes/pkg/internal/allowlist"
 	"github.com/noderes/kubectl-noderes/pkg/internal/program"
 )
 
@@ -47,14 +48,14 @@ func decodeObject(data []byte) (o map[string]any, err error) {
 }
 
 func redactObject(o map[string]any, resource string, as rank) (object json.RawMessage, key string, err error) {
-	section := allowed().sections[resource]
-	if reduced := allowed().sections[neighbour+resource]; reduced != nil && as != own {
+	section := allowlist.Section(resource)
+	if reduced := allowlist.Section(neighbour + resource); reduced != nil && as != own {
 		section = reduced
 	}
 	if section == nil {
 		return nil, "", fmt.Errorf("%s are not on the allowlist", resource)
 	}
-	section.apply(o, nil, nil)
+	prune(section, o, nil, nil)
 	if as == ofCluster {
 		trim(o, resource)
 	}

@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/collect/nodepod"
+	"github.com/noderes/kubectl-noderes/pkg/internal/allowlist"
 	"github.com/noderes/kubectl-noderes/pkg/internal/mask"
 )
 
@@ -50,7 +51,7 @@ func podBeside(pod *corev1.Pod) (json.RawMessage, error) {
 		}
 		return raw, err
 	}
-	maps.DeleteFunc(pod.Annotations, func(key, _ string) bool { return !allowed().annotations.has(key) })
+	maps.DeleteFunc(pod.Annotations, func(key, _ string) bool { return !allowlist.KeepsAnnotation(key) })
 	for key, value := range pod.Annotations {
 		pod.Annotations[key] = mask.Text(value)
 	}

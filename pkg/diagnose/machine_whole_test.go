@@ -76,7 +76,7 @@ func TestMachineContradicted(t *testing.T) {
 	}
 	b.ForgetKnown("nodes/" + b.Node + "/lscpu.txt")
 	n = managers.Of(facts.NewNode(b.Open(), b.Node, time.Time{}))
-	if !slices.ContainsFunc(n.StartFaults(), func(f managers.StartFault) bool { return f.Code == report.KubeletCheckpointInvalid }) {
+	if !slices.ContainsFunc(n.StartFaults(), func(f managers.StartFault) bool { return f.Kind == managers.InvalidCheckpoint }) {
 		t.Error("a CPU that went offline is in the checkpoint, and no fault is found")
 	}
 }

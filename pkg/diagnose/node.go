@@ -50,7 +50,7 @@ func Node(s *snapshot.Snapshot, name string, o Options) (report.Report, error) {
 	verdict := sync.OnceValue(func() *report.NodeVerdict { return removal.verdictOf(name, found) })
 	q.Try = func(findings []report.Finding, i int) { removal.tryForNode(n.Subject(), verdict(), findings, i) }
 	q.Verify = func(findings []report.Finding) {
-		removal.verifyRest(n.Subject(), findings)
+		removal.checkOtherFixes(n.Subject(), findings)
 		settleFixes(s, findings)
 	}
 	q.Tiers = func(r check.Ranking) []check.Tier {

@@ -10,12 +10,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// coveredByNeed reports whether a finding about the NodePool adds nothing to the need that leads.
-func coveredByNeed(lead, f report.Finding) bool {
-	return f.Code == report.NodePoolLimitReached && lead.Code == report.PodsFitNowhere && lead.Reason == "LimitsExceeded" ||
-		f.Code == report.BudgetOneBarsMultiNode && f.Severity == report.Info && lead.Code.Has(report.Need)
-}
-
 // foldBlockers keeps the screen from repeating what the answer about a node covers, and from offering fixes that free nothing.
 func foldBlockers(blockers []scaledown.Cause, findings []report.Finding, lead int, d *check.Draft) {
 	if !scaledown.Blocks(findings[lead]) {
@@ -28,7 +22,7 @@ func foldBlockers(blockers []scaledown.Cause, findings []report.Finding, lead in
 	}
 	for i, f := range findings {
 		settled := needed || joined || f.Code.Has(report.Need) && (freed || f.Consequence)
-		if i != lead && (coveredByNeed(findings[lead], f) || scaledown.Blocks(f) && settled) {
+		if i != lead && (scaledown.CoveredByNeed(findings[lead], f) || scaledown.Blocks(f) && settled) {
 			findings[i].Repeats = true
 		}
 	}

@@ -119,10 +119,10 @@ func (r *Removal) poolQuestion(s *snapshot.Snapshot, kind report.Kind, name stri
 			if byKarpenter && asksSize(findings, kind, pool) {
 				complete = r.poolEffect
 			}
-			r.verify(about, &findings[i], true, complete)
+			r.checkFix(about, &findings[i], true, complete)
 		},
 		Verify: func(findings []report.Finding) {
-			r.verifyRest(about, findings)
+			r.checkOtherFixes(about, findings)
 			settleFixes(s, findings)
 		},
 		Tiers: func(ranking check.Ranking) []check.Tier { return poolTiers(ranking, kind, about, pool) },

@@ -11,31 +11,16 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// blockerHeadlines say of so many nodes of a pool what blocks them.
-var blockerHeadlines = map[report.Code]string{
-	report.PDBBlocks:                   "PodDisruptionBudgets block %s",
-	report.SeveralPDBs:                 "overlapping PodDisruptionBudgets block %s",
-	report.PodDoNotDisrupt:             "karpenter.sh/do-not-disrupt on pods blocks %s",
-	report.NodeDoNotDisrupt:            "karpenter.sh/do-not-disrupt is set on %s",
-	report.ConsolidateAfterRunning:     "consolidateAfter has not elapsed on %s",
-	report.DestinationConsolidateAfter: "consolidateAfter of other nodes blocks %s",
-	report.CAPodNotSafeToEvict:         "safe-to-evict annotations on pods block %s",
-	report.CAPodWithoutController:      "pods without a known controller block %s",
-	report.CASystemPodWithoutPDB:       "kube-system pods without a PodDisruptionBudget block %s",
-	report.CALocalStorage:              "pods with local storage block %s",
-	report.PodsFitNowhere:              "spec.limits prevents the replacement of %s",
-}
-
 // describePool turns an answer about one of the pool's nodes into one about the pool, and adds its size.
 func describePool(about string, pool *report.PoolSummary, findings []report.Finding, lead int, out *check.Draft) {
 	of := func(nodes int) string { return fmt.Sprintf("%d of %s", nodes, check.Plural(pool.Now.Nodes, "node")) }
 	f := findings[lead]
 	blocked := scaledown.CountNodes(pool, func(v report.NodeVerdict) bool { return slices.Contains(v.Blockers, f.Code) })
 	headline := ""
-	switch format := blockerHeadlines[f.Code]; {
+	switch format := scaledown.BlockerHeadline(f.Code); {
 	case format != "" && blocked > 0:
 		headline, out.Figures = fmt.Sprintf(format, of(blocked)), nil
-	case f.Reason == "ExcludedByRequirement", f.Code == report.CAMinSize:
+	case scaledown.HoldsForWholePool(f):
 		headline = f.Headline
 	case f.Code.Has(report.Need) && scaledown.NeededNodes(pool) > 0:
 		needed := scaledown.NeededNodes(pool)
@@ -43,7 +28,7 @@ func describePool(about string, pool *report.PoolSummary, findings []report.Find
 		if fix := check.FixOf(out.Remedies); fix == nil || len(fix.Edits) == 0 || fix.Check != nil && fix.Check.Reason == scaledown.ReasonFreesNothing {
 			out.Remedies = []report.Remedy{{Summary: "No change is needed, unless the pods can run with lower requests or fewer scheduling constraints."}}
 		}
-	case f.Code == report.ProbablyRemovable:
+	case removable(f):
 		headline, out.Figures = "no known blocker on "+of(scaledown.CountNodes(pool, func(v report.NodeVerdict) bool {
 			return (v.Verdict == report.FateDeleted || v.Verdict == report.FateReplaced) && v.StaysAfter == "" && len(v.Blockers) == 0
 		})), nil
@@ -61,7 +46,7 @@ func describePool(about string, pool *report.PoolSummary, findings []report.Find
 	for i, other := range findings {
 		listed := slices.ContainsFunc(pool.Causes, func(c report.PoolCause) bool { return c.Code == other.Code })
 		moot := other.Code.Has(report.Liftable) && other.Role == report.RoleContext
-		if i != lead && (listed || moot || other.Code.Has(report.Need) || coveredByNeed(f, other) || slices.Contains([]report.Code{report.DriftQueued, report.ProbablyRemovable, report.BudgetsOpen}, other.Code)) {
+		if i != lead && (listed || moot || other.Code.Has(report.Need|report.InPoolSummary) || scaledown.CoveredByNeed(f, other)) {
 			findings[i].Repeats = true
 		}
 	}

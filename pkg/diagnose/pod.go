@@ -87,7 +87,7 @@ func podQuestion(c *facts.Pod, o Options) check.Question {
 		},
 		Combine: check.Combiners(c, slices.Concat(presentCombiners, []check.Combiner[*facts.Pod]{withHistory}, podCombiners)),
 		Verify: func(findings []report.Finding) {
-			verifyPod(c, findings)
+			checkPodFixes(c, findings)
 			settleFixes(c.Snap, findings)
 			watch.Offer(c, findings)
 		},

@@ -28,7 +28,7 @@ func BenchmarkFixCheck(b *testing.B) {
 				c := facts.NewPod(facts.NewNode(s, pod.Spec.NodeName, time.Time{}), pod)
 				findings := podQuestion(c, Options{}).Findings()
 				explained := time.Now()
-				verifyPod(c, findings)
+				checkPodFixes(c, findings)
 				settleFixes(s, findings)
 				explaining, checking = explaining+explained.Sub(start), checking+time.Since(explained)
 			}

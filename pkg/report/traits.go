@@ -73,6 +73,8 @@ const (
 	Churn
 	// Forced findings say that a node is disrupted whatever blocks its consolidation.
 	Forced
+	// InPoolSummary findings add nothing to the summary of a pool, so its screen does not list them.
+	InPoolSummary
 )
 
 // Has reports whether the code has any of the traits.

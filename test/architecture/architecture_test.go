@@ -13,8 +13,9 @@ import (
 )
 
 const (
-	module = "github.com/noderes/kubectl-noderes/"
-	rules  = module + "pkg/diagnose/internal/rules/"
+	module   = "github.com/noderes/kubectl-noderes/"
+	internal = module + "pkg/diagnose/internal/"
+	rules    = internal + "rules/"
 )
 
 var load = sync.OnceValues(func() ([]*packages.Package, error) {
@@ -61,7 +62,7 @@ func TestImports(t *testing.T) {
 			below, inside := strings.CutPrefix(path, module+"pkg/diagnose/")
 			switch {
 			case strings.HasPrefix(path, rules) && p.PkgPath != module+"pkg/diagnose" && p.PkgPath != module+"pkg/diagnose/shrink":
-				report(n, "imports the rule package "+below+"; what two packages need is a fact")
+				report(n, "imports the rule package "+below+"; what two packages need belongs in facts, fix or diagnosis")
 			case inside && !strings.HasPrefix(p.PkgPath, module+"pkg/diagnose") && below != "scan" && below != "top":
 				report(n, "imports "+below+" instead of pkg/diagnose")
 			}

@@ -3,7 +3,6 @@ package architecture
 import (
 	"go/ast"
 	"go/types"
-	"slices"
 	"strings"
 	"testing"
 
@@ -79,31 +78,52 @@ func TestOneFunctionChoosesTheLead(t *testing.T) {
 	})
 }
 
-// What the driver, the commands and the renderers need to know of a code is a trait in its catalogue row.
+// codeLimits bound the references to single codes in each part. The longest prefix applies.
+var codeLimits = map[string]int{
+	module:                 20, // the driver, the commands and the renderers
+	internal + "facts":     0,
+	internal + "fix":       7,
+	internal + "diagnosis": 1,
+	internal + "scaledown": 1,
+	internal + "watch":     1,
+}
+
+// What is needed of a code outside the rules and the planner is a trait in its catalogue row.
 func TestFewReferencesNameACode(t *testing.T) {
-	const most = 20
-	owners := []string{rules, module + "pkg/diagnose/internal/facts", module + "pkg/diagnose/internal/plan"}
-	var references []string
+	references := map[string][]string{}
 	eachPackage(t, func(p *packages.Package, _ func(ast.Node, string)) {
-		if slices.ContainsFunc(owners, func(prefix string) bool { return strings.HasPrefix(p.PkgPath, prefix) }) {
+		if strings.HasPrefix(p.PkgPath, rules) || p.PkgPath == internal+"plan" {
 			return
 		}
-		inspect(p, func(n ast.Node) {
-			var named bool
-			switch e := n.(type) {
-			case *ast.Ident:
-				constant, ok := p.TypesInfo.Uses[e].(*types.Const)
-				named = ok && isReportType(constant.Type(), "Code")
-			case *ast.BasicLit:
-				named = e.Value != `""` && isReportType(p.TypesInfo.TypeOf(e), "Code")
+		part := module
+		for prefix := range codeLimits {
+			if strings.HasPrefix(p.PkgPath, prefix) && len(prefix) > len(part) {
+				part = prefix
 			}
-			if named {
-				references = append(references, p.Fset.Position(n.Pos()).String())
+		}
+		inspect(p, func(n ast.Node) {
+			if namesCode(p, n) {
+				references[part] = append(references[part], p.Fset.Position(n.Pos()).String())
 			}
 		})
 	})
-	t.Logf("%d references", len(references))
-	if len(references) == 0 || len(references) > most {
-		t.Errorf("%d references name a single code, want 1 to %d; use a trait:\n%s", len(references), most, strings.Join(references, "\n"))
+	if len(references[module]) == 0 {
+		t.Error("no reference was found, so the search is broken")
 	}
+	for part, found := range references {
+		if len(found) > codeLimits[part] {
+			t.Errorf("%s: %d references name a single code, want at most %d; use a trait:\n%s", part, len(found), codeLimits[part], strings.Join(found, "\n"))
+		}
+	}
+}
+
+func namesCode(p *packages.Package, n ast.Node) bool {
+	switch e := n.(type) {
+	case *ast.Ident:
+		constant, ok := p.TypesInfo.Uses[e].(*types.Const)
+		return ok && isReportType(constant.Type(), "Code")
+	case *ast.BasicLit:
+		return e.Value != `""` && isReportType(p.TypesInfo.TypeOf(e), "Code")
+	}
+	return false
 }

@@ -2,7 +2,7 @@ package check
 
 import "github.com/noderes/kubectl-noderes/pkg/report"
 
-// Question is what a command asks about one subject. Every question takes the same steps: run, combine, verify, rank
+// Question is what a command asks about one subject. Every question takes the same steps: run, combine, check, rank
 // and answer. Only Run is required.
 type Question struct {
 	// Run applies the rules.
@@ -21,7 +21,7 @@ type Question struct {
 	Describe func(findings []report.Finding, lead int, d *Draft)
 }
 
-// Findings runs and combines the rules, and returns the findings in order. Their fixes are not verified.
+// Findings runs and combines the rules, and returns the findings in order. Their fixes are not checked.
 func (q Question) Findings() []report.Finding {
 	findings := q.Run()
 	Order(findings)

@@ -1,3 +1,4 @@
+// Package diagnosis has the findings, and the parts of findings, that several rule packages share.
 package diagnosis
 
 import (

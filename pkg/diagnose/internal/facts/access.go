@@ -6,7 +6,7 @@ import (
 
 	authorizationv1 "k8s.io/api/authorization/v1"
 
-	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/internal/objectref"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
@@ -27,7 +27,7 @@ func ReadAccess(s *snapshot.Snapshot) Access {
 
 // Allowed reports whether the user may use a verb on an object. It is Unknown without a review of the object's
 // namespace, and where an authorizer other than RBAC could allow more than the rules list.
-func (a Access) Allowed(verb string, o change.Object, subresource string) Answer {
+func (a Access) Allowed(verb string, o objectref.Object, subresource string) Answer {
 	i := slices.IndexFunc(a, func(r authorizationv1.SelfSubjectRulesReview) bool {
 		return o.Namespace == "" || r.Spec.Namespace == o.Namespace
 	})

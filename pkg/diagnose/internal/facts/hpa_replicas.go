@@ -9,7 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/utils/ptr"
 
-	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/internal/objectref"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
@@ -22,7 +22,7 @@ type HPA struct {
 }
 
 // HPAs index HorizontalPodAutoscalers by their workload.
-type HPAs map[change.Object]*HPA
+type HPAs map[objectref.Object]*HPA
 
 // ReadHPAs returns those that were read, and an error if there may be more.
 func ReadHPAs(s *snapshot.Snapshot) (HPAs, error) {
@@ -36,11 +36,11 @@ func ReadHPAs(s *snapshot.Snapshot) (HPAs, error) {
 
 // Put replaces the HPA of a workload.
 func (all HPAs) Put(hpa *autoscalingv2.HorizontalPodAutoscaler) {
-	all[change.Object{Kind: hpa.Spec.ScaleTargetRef.Kind, Namespace: hpa.Namespace, Name: hpa.Spec.ScaleTargetRef.Name}] = &HPA{hpa}
+	all[objectref.Object{Kind: hpa.Spec.ScaleTargetRef.Kind, Namespace: hpa.Namespace, Name: hpa.Spec.ScaleTargetRef.Name}] = &HPA{hpa}
 }
 
 // Of is nil if the workload has none.
-func (all HPAs) Of(o change.Object) *HPA {
+func (all HPAs) Of(o objectref.Object) *HPA {
 	o.APIVersion = ""
 	return all[o]
 }

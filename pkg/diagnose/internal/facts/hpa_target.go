@@ -4,13 +4,13 @@ import (
 	autoscalingv2 "k8s.io/api/autoscaling/v2"
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/internal/objectref"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
 // HPAOf is the HorizontalPodAutoscaler of a workload, nil if none was read.
-func HPAOf(s *snapshot.Snapshot, o change.Object) *autoscalingv2.HorizontalPodAutoscaler {
+func HPAOf(s *snapshot.Snapshot, o objectref.Object) *autoscalingv2.HorizontalPodAutoscaler {
 	all, _ := s.HorizontalPodAutoscalers()
 	for i := range all {
 		if target := all[i].Spec.ScaleTargetRef; all[i].Namespace == o.Namespace && target.Kind == o.Kind && target.Name == o.Name {

@@ -1,5 +1,5 @@
-// Package facts is what a rule may ask of a node and of a pod on it: the API's objects, the node's files, the kubelet's settings and
-// counters, each with the source that a report quotes and with a gap for whatever could not be had. Rules live in the rooms beside it.
+// Package facts has observations of a pod, node or cluster: API objects, node files, and the kubelet's settings and counters, each with
+// its source, and with a gap for what could not be read. It builds no finding and no fix.
 package facts
 
 import (

@@ -15,14 +15,14 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 
-	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/internal/objectref"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
 // Workload is the built-in object whose template a pod comes from. All but Object is nil if it was not read.
 type Workload struct {
-	change.Object
+	objectref.Object
 	Meta     *metav1.ObjectMeta
 	Selector *metav1.LabelSelector
 	// Template may have only its metadata.
@@ -62,7 +62,7 @@ func (o *Workload) RolloutCausesDowntime() bool {
 }
 
 // Workloads are those that a snapshot has.
-type Workloads map[change.Object]*Workload
+type Workloads map[objectref.Object]*Workload
 
 // ReadWorkloads indexes all workloads, for callers that ask about many pods. A list that was not read adds none.
 func ReadWorkloads(s *snapshot.Snapshot) Workloads {
@@ -126,8 +126,8 @@ func resolveWorkload(pod *corev1.Pod, find func(workload.Ref) *Workload) *Worklo
 }
 
 // ObjectOf names a workload as the target of an edit.
-func ObjectOf(ref workload.Ref) change.Object {
-	return change.Object{APIVersion: ref.Kind.APIVersion(), Kind: ref.Kind.Kind, Namespace: ref.Namespace, Name: ref.Name}
+func ObjectOf(ref workload.Ref) objectref.Object {
+	return objectref.Object{APIVersion: ref.Kind.APIVersion(), Kind: ref.Kind.Kind, Namespace: ref.Namespace, Name: ref.Name}
 }
 
 func WorkloadsOfKind(s *snapshot.Snapshot, kind workload.Kind) iter.Seq[Workload] {
@@ -167,7 +167,7 @@ func workloadsIn[T any](kind workload.Kind, list func() ([]T, error), convert fu
 		apiVersion := kind.APIVersion()
 		for i := range items {
 			w := convert(&items[i])
-			w.Object = change.Object{APIVersion: apiVersion, Kind: kind.Kind, Namespace: w.Meta.Namespace, Name: w.Meta.Name}
+			w.Object = objectref.Object{APIVersion: apiVersion, Kind: kind.Kind, Namespace: w.Meta.Namespace, Name: w.Meta.Name}
 			if len(w.Template.Spec.Containers) > 0 {
 				w.Spec = &w.Template.Spec
 			}

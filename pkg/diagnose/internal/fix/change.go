@@ -1,3 +1,5 @@
+// Package fix builds the fix of a pod, routes it to the object that the pod comes from, checks the pod that results, and derives
+// the undo of any fix. Rules call [Change] and its kin; the driver calls [CheckChange] and [Undoer].
 package fix
 
 import (

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"errors"
-	"maps"
 	"slices"
 	"strings"
 
@@ -14,6 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/drain"
+	"github.com/noderes/kubectl-noderes/pkg/internal/allowlist"
 	"github.com/noderes/kubectl-noderes/pkg/internal/mask"
 	"github.com/noderes/kubectl-noderes/pkg/internal/program"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -108,9 +108,6 @@ func (st stored) kubeletConfig(node string) ([]byte, error) {
 	return data, err
 }
 
-// reducedFields lose a part of their content in a snapshot, see pkg/collect/allowlist.txt. So do the pod specs of some workloads.
-var reducedFields = []string{"template", "containers", "initContainers", "volumes", "env", "command", "args", "exec", "httpGet", "lifecycle"}
-
 // Exact knows what the collector keeps. It also holds for saved files, which it cannot tell from collected ones.
 func (st stored) Exact(o change.Object, path []string, value any) bool {
 	field, parent := path[len(path)-1], ""
@@ -126,7 +123,7 @@ func (st stored) Exact(o change.Object, path []string, value any) bool {
 	case parent == "spec" && field == "replicas":
 		return value != nil // the API server always sets it
 	case parent == "annotations" && value == nil:
-		return keptAnnotation(field)
+		return allowlist.KeepsAnnotation(field)
 	case parent == "env" && field == "value": // of several options, some may be dropped or in another order
 		return isText && text != "" && !strings.ContainsAny(text, " ,") && !strings.Contains(text, program.Omitted) && whole(value)
 	case field == "command", field == "args", parent == "httpGet":
@@ -146,7 +143,7 @@ func whole(value any) bool {
 		return !slices.ContainsFunc(v, func(item any) bool { return !whole(item) })
 	case map[string]any:
 		for field, below := range v {
-			if slices.Contains(reducedFields, field) || field == "annotations" || !whole(below) {
+			if allowlist.Reduces(field) || !whole(below) {
 				return false
 			}
 		}
@@ -168,20 +165,12 @@ func (st stored) hasPodSpec(o change.Object) bool {
 	return false
 }
 
-// keptAnnotation reports whether a snapshot has an annotation if the object does.
-func keptAnnotation(key string) bool {
-	return strings.HasPrefix(key, "karpenter.sh/") || strings.HasPrefix(key, "cluster-autoscaler.kubernetes.io/") ||
-		slices.ContainsFunc(injectors, func(i injector) bool {
-			return slices.Contains(slices.AppendSeq(slices.Collect(maps.Values(i.requests)), maps.Values(i.limits)), key)
-		})
-}
-
 // Refuses has the rules of ValidatePodResize that allow a resize in one direction only.
 func (st stored) Refuses(edit, inverse change.Edit) string {
 	if edit.Subresource != "resize" {
 		return ""
 	}
-	if strings.Contains(string(inverse.Patch), ":null") {
+	if inverse.RemovesField() {
 		return "A resize cannot remove a request or limit again: only a new pod can."
 	}
 	var resized corev1.Pod

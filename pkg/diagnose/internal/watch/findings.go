@@ -1,7 +1,6 @@
 package watch
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
 	"slices"
@@ -185,7 +184,7 @@ func (v *Verdict) addLeak(c *facts.Pod, findings []report.Finding) []report.Find
 		}
 		f.Explains, findings[i].Remedies = append(f.Explains, other.Code), nil
 		f.Remedies = append(f.Remedies, slices.DeleteFunc(slices.Clone(other.Remedies), func(r report.Remedy) bool {
-			return len(r.Settings)+len(r.Steps.Edits()) == 0 || slices.ContainsFunc(r.Steps.Edits(), func(e change.Edit) bool { return bytes.Contains(e.Patch, []byte(`"limits"`)) })
+			return len(r.Settings)+len(r.Steps.Edits()) == 0 || slices.ContainsFunc(r.Steps.Edits(), func(e change.Edit) bool { return e.Touches("limits") })
 		})...)
 	}
 	tool := "a heap profiler"

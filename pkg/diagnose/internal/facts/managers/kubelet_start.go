@@ -16,12 +16,23 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/alloc/topology"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
-	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// FaultKind is why the kubelet does not start.
+type FaultKind int
+
+// Kinds of faults.
+const (
+	InvalidConfig FaultKind = iota + 1
+	InvalidCheckpoint
+	TooManyNUMANodes
+	WouldHang
+	ReservedMemoryMismatch
 )
 
 // StartFault is one thing on which the kubelet's next start fails.
 type StartFault struct {
-	Code report.Code
+	Kind FaultKind
 	// Stage is where the start fails; "" before the managers.
 	Stage node.Stage
 	// Field and Value are of the configuration; "" where no single one is at fault.
@@ -52,11 +63,11 @@ func (n *Node) findStartFaults() []StartFault {
 		minor = 0 // the gates of that version are not known
 	}
 	for _, i := range n.Config.Invalid(minor) {
-		faults = append(faults, StartFault{Code: report.KubeletConfigInvalid, Field: i.Field, Value: i.Value, Message: i.Message})
+		faults = append(faults, StartFault{Kind: InvalidConfig, Field: i.Field, Value: i.Value, Message: i.Message})
 	}
 	topo, topoErr := n.Topology()
 	if reserved := n.Config.ReservedSystemCPUs; topoErr == nil && !reserved.IsSubsetOf(topo.AllCPUs()) {
-		return append(faults, StartFault{Code: report.KubeletConfigInvalid, Field: "reservedSystemCPUs", Value: reserved.String(),
+		return append(faults, StartFault{Kind: InvalidConfig, Field: "reservedSystemCPUs", Value: reserved.String(),
 			Message: fmt.Sprintf("reserved-cpus: %s is not a subset of online-cpus: %s", reserved, topo.AllCPUs())})
 	}
 	capacity := n.Capacity()
@@ -86,7 +97,7 @@ func fieldFaults(fields *kubeletconfig.FieldsError) []StartFault {
 			continue
 		}
 		field, _, _ := strings.Cut(err.Error(), ": ")
-		faults = append(faults, StartFault{Code: report.KubeletConfigInvalid, Field: field, Message: "failed to load kubelet config file: " + err.Error()})
+		faults = append(faults, StartFault{Kind: InvalidConfig, Field: field, Message: "failed to load kubelet config file: " + err.Error()})
 	}
 	return faults
 }
@@ -107,7 +118,7 @@ func reservationFaults(err error) []StartFault {
 		case strings.HasPrefix(field, "systemReserved"):
 			message = "--system-reserved value failed to parse: " + why
 		}
-		faults = append(faults, StartFault{Code: report.KubeletConfigInvalid, Field: field, Message: message})
+		faults = append(faults, StartFault{Kind: InvalidConfig, Field: field, Message: message})
 	}
 	return faults
 }
@@ -124,7 +135,7 @@ func (n *Node) managerFaults(c node.Config) []StartFault {
 		if !errors.As(err, &start) {
 			return faults
 		}
-		f := StartFault{Code: report.KubeletCheckpointInvalid, Stage: start.Stage, Nondeterministic: node.MayStart(err)}
+		f := StartFault{Kind: InvalidCheckpoint, Stage: start.Stage, Nondeterministic: node.MayStart(err)}
 		for _, e := range start.Possible {
 			if e != nil && f.Message == "" {
 				f.Message = e.Error()
@@ -134,16 +145,16 @@ func (n *Node) managerFaults(c node.Config) []StartFault {
 		k := &c.Kubelet
 		switch start.Stage {
 		case node.TopologyManager:
-			f.Code, f.Field, f.Value = report.KubeletConfigInvalid, "topologyManagerPolicyOptions", Options(k.TopologyManagerPolicyOptions)
+			f.Kind, f.Field, f.Value = InvalidConfig, "topologyManagerPolicyOptions", Options(k.TopologyManagerPolicyOptions)
 			if about.Reason == "TooManyNUMANodes" {
-				f.Code, f.Field, f.Value = report.TooManyNUMANodes, "topologyManagerPolicy", k.TopologyManagerPolicy
+				f.Kind, f.Field, f.Value = TooManyNUMANodes, "topologyManagerPolicy", k.TopologyManagerPolicy
 			}
 			k.TopologyManagerPolicy = "none"
 		case node.CPUManager:
-			f.Code, f.Field, f.Value = report.KubeletConfigInvalid, "cpuManagerPolicyOptions", Options(k.CPUManagerPolicyOptions)
+			f.Kind, f.Field, f.Value = InvalidConfig, "cpuManagerPolicyOptions", Options(k.CPUManagerPolicyOptions)
 			switch {
 			case errors.Is(err, hint.ErrWouldHang):
-				f.Code = report.KubeletWouldHang
+				f.Kind = WouldHang
 			case about.Reason == "UnknownPolicy":
 				f.Field, f.Value = "cpuManagerPolicy", k.CPUManagerPolicy
 			case about.Reason == "InvalidReservation":
@@ -151,12 +162,12 @@ func (n *Node) managerFaults(c node.Config) []StartFault {
 			}
 			k.CPUManagerPolicy, k.CPUManagerPolicyOptions, state.CPU = "none", nil, nil
 		case node.MemoryManager:
-			f.Code, f.Field, f.Value = report.KubeletConfigInvalid, "memoryManagerPolicy", k.MemoryManagerPolicy
+			f.Kind, f.Field, f.Value = InvalidConfig, "memoryManagerPolicy", k.MemoryManagerPolicy
 			switch {
 			case about.Reason == "InvalidReservedMemory":
 				f.Field, f.Value = "reservedMemory", reservedMemoryText(k.ReservedMemory)
 			case k.MemoryManagerPolicy == "Static":
-				f.Code, f.Field, f.Value = report.ReservedMemoryMismatch, "reservedMemory", reservedMemoryText(k.ReservedMemory)
+				f.Kind, f.Field, f.Value = ReservedMemoryMismatch, "reservedMemory", reservedMemoryText(k.ReservedMemory)
 			}
 			k.MemoryManagerPolicy, state.Memory = "None", nil
 		case node.CPUManagerStart:

@@ -8,7 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/internal/objectref"
 )
 
 // Bound is a maximum in a LimitRange or ResourceQuota that rejects a pod, with the value that would admit it.
@@ -26,8 +26,8 @@ type Bound struct {
 const limitRangeKind, QuotaKind = "LimitRange", "ResourceQuota"
 
 // Object is the LimitRange or ResourceQuota.
-func (b Bound) Object() change.Object {
-	return change.Object{APIVersion: "v1", Kind: b.Kind, Namespace: b.Meta.Namespace, Name: b.Meta.Name}
+func (b Bound) Object() objectref.Object {
+	return objectref.Object{APIVersion: "v1", Kind: b.Kind, Namespace: b.Meta.Namespace, Name: b.Meta.Name}
 }
 
 // Same reports whether both are about one field of one object.

@@ -21,6 +21,15 @@ const (
 // PodWouldBeRejected is the reason of a fix that fails because the kubelet rejects the resulting pod.
 const PodWouldBeRejected report.Reason = "PodWouldBeRejected"
 
+// faultCodes are the findings that report each kind of fault.
+var faultCodes = map[managers.FaultKind]report.Code{
+	managers.InvalidConfig:          report.KubeletConfigInvalid,
+	managers.InvalidCheckpoint:      report.KubeletCheckpointInvalid,
+	managers.TooManyNUMANodes:       report.TooManyNUMANodes,
+	managers.WouldHang:              report.KubeletWouldHang,
+	managers.ReservedMemoryMismatch: report.ReservedMemoryMismatch,
+}
+
 // NotChecked is the outcome of a replay that did not confirm a fix.
 func NotChecked(reason report.Reason, detail string) *report.Check {
 	return &report.Check{Outcome: report.NotChecked, Reason: reason, Detail: detail}
@@ -43,15 +52,15 @@ func CheckConfig(n *managers.Node, r *report.Remedy, judge func(after *managers.
 	if !ok || len(n.Supposed) > 0 {
 		return
 	}
-	after := n.Edited(edit)
+	after := n.WithConfigPatch(edit.Patch)
 	if after == nil {
 		r.Check = NotChecked(ConfigUnreadable, "The kubelet's configuration could not be read, so its start was not replayed.")
 		return
 	}
 	for _, fault := range after.StartFaults() {
-		if fault.Code != report.KubeletCheckpointInvalid {
+		if fault.Kind != managers.InvalidCheckpoint {
 			r.Check = NotChecked(KubeletWouldNotStart, "This edit is not enough for the kubelet to start: "+check.Clip(fault.Message)+".")
-			r.Check.Remaining = []report.Code{fault.Code}
+			r.Check.Remaining = []report.Code{faultCodes[fault.Kind]}
 			return
 		}
 	}
@@ -71,7 +80,7 @@ func CheckGone(n *managers.Node, r *report.Remedy, gone func(after *managers.Nod
 		c := &report.Check{Outcome: report.Clears, Detail: "Simulated: the kubelet accepts the edited configuration, and the finding is gone."}
 		if after.FailsToStart() {
 			c.Detail += " Its checkpoint must be deleted before it starts."
-			c.Remaining = []report.Code{report.KubeletCheckpointInvalid}
+			c.Remaining = []report.Code{faultCodes[managers.InvalidCheckpoint]}
 		}
 		return c
 	})

@@ -1,3 +1,4 @@
+// Package nodefix builds the fixes that are made on a node, in the commands that its platform and distribution offer.
 package nodefix
 
 import (

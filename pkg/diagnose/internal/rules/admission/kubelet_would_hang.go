@@ -28,7 +28,7 @@ func init() {
 func nodeWouldHang(n *nodeView) []report.Finding {
 	var out []report.Finding
 	for _, fault := range n.managers.StartFaults() {
-		if fault.Code != report.KubeletWouldHang {
+		if fault.Kind != managers.WouldHang {
 			continue
 		}
 		f := report.NewFinding(report.KubeletWouldHang, n.managers.StartConfidence(), n.Subject(),

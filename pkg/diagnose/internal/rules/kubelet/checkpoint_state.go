@@ -19,7 +19,7 @@ func (n *nodeView) stateFindings() []report.Finding {
 	var out []report.Finding
 	for _, fault := range n.managers.StartFaults() {
 		switch {
-		case fault.Code != report.KubeletCheckpointInvalid:
+		case fault.Kind != managers.InvalidCheckpoint:
 		case fault.Stage == node.CPUManagerStart:
 			out = append(out, n.cpuStateFinding(fault))
 		case fault.Stage == node.MemoryManagerStart:

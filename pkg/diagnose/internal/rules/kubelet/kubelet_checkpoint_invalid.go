@@ -32,7 +32,7 @@ func checkpointInvalid(n *nodeView) []report.Finding {
 		return nil
 	}
 	for _, fault := range n.managers.StartFaults() {
-		if fault.Code != report.KubeletConfigInvalid {
+		if fault.Kind != managers.InvalidConfig {
 			continue
 		}
 		for i := range out {

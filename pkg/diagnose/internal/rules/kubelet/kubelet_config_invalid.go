@@ -21,7 +21,7 @@ func init() {
 func kubeletConfigInvalid(n *nodeView) []report.Finding {
 	var out []report.Finding
 	for _, fault := range n.managers.StartFaults() {
-		if fault.Code != report.KubeletConfigInvalid {
+		if fault.Kind != managers.InvalidConfig {
 			continue
 		}
 		whose := "its"

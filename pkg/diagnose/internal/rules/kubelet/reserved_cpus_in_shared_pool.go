@@ -50,7 +50,7 @@ func (n *nodeView) reservedPool() (reservedPool, bool) {
 // the CPU Manager's checkpoint: nothing it holds is then as the rules have it.
 func (n *nodeView) cpuStateRefused() bool {
 	return slices.ContainsFunc(n.managers.StartFaults(), func(f managers.StartFault) bool {
-		return f.Code == report.KubeletCheckpointInvalid && f.Stage == node.CPUManagerStart
+		return f.Kind == managers.InvalidCheckpoint && f.Stage == node.CPUManagerStart
 	})
 }
 

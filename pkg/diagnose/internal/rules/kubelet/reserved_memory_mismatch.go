@@ -25,7 +25,7 @@ func init() { startRule(reservedMemoryMismatch, report.ReservedMemoryMismatch) }
 // with the Memory Manager's Static policy.
 func reservedMemoryMismatch(n *nodeView) []report.Finding {
 	faults := n.managers.StartFaults()
-	i := slices.IndexFunc(faults, func(f managers.StartFault) bool { return f.Code == report.ReservedMemoryMismatch })
+	i := slices.IndexFunc(faults, func(f managers.StartFault) bool { return f.Kind == managers.ReservedMemoryMismatch })
 	if i < 0 {
 		return nil
 	}

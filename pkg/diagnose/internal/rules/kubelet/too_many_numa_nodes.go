@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -20,7 +21,7 @@ func tooManyNUMANodes(n *nodeView) []report.Finding {
 	}
 	var out []report.Finding
 	for _, fault := range n.managers.StartFaults() {
-		if fault.Code != report.TooManyNUMANodes {
+		if fault.Kind != managers.TooManyNUMANodes {
 			continue
 		}
 		count := len(topo.NUMANodes)

@@ -5,34 +5,35 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/noderes/kubectl-noderes/pkg/change"
+	jsonpatch "gopkg.in/evanphx/json-patch.v4"
+
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 )
 
-// Edited is the node after an edit of its kubelet's configuration, or nil. Pods with the same fix share it.
-func (n *Node) Edited(e change.Edit) *Node {
-	after, known := n.edits[string(e.Patch)]
+// WithConfigPatch is the node after a merge patch of its kubelet's configuration, or nil. Pods with the same fix share it.
+func (n *Node) WithConfigPatch(patch []byte) *Node {
+	after, known := n.edits[string(patch)]
 	if !known {
-		after = n.applyEdit(e)
-		n.edits[string(e.Patch)] = after
+		after = n.applyPatch(patch)
+		n.edits[string(patch)] = after
 	}
 	return after
 }
 
-func (n *Node) applyEdit(e change.Edit) *Node {
+func (n *Node) applyPatch(patch []byte) *Node {
 	var fields map[string]json.RawMessage
 	data, _, err := n.KubeletConfig()
-	if err != nil || n.ConfigErr != nil || json.Unmarshal(e.Patch, &fields) != nil {
+	if err != nil || n.ConfigErr != nil || json.Unmarshal(patch, &fields) != nil {
 		return nil
 	}
 	var served struct {
 		Config json.RawMessage `json:"kubeletconfig"`
 	}
 	if json.Unmarshal(data, &served) == nil && served.Config != nil {
-		e.Patch = slices.Concat([]byte(`{"kubeletconfig":`), e.Patch, []byte("}"))
+		patch = slices.Concat([]byte(`{"kubeletconfig":`), patch, []byte("}"))
 	}
-	if data, err = e.Apply(data, nil); err != nil {
+	if data, err = jsonpatch.MergePatch(data, patch); err != nil {
 		return nil
 	}
 	var set facts.Settings

@@ -52,18 +52,18 @@ func (r *Removal) variant(edits []change.Edit) (*Removal, error) {
 	return r.variants[string(key)], nil
 }
 
-// verifyRest checks the fixes of all findings that have not been checked. about is the Node or NodePool that was asked about.
-func (r *Removal) verifyRest(about report.Subject, findings []report.Finding) {
+// checkOtherFixes checks the fixes of all findings that have not been checked. about is the Node or NodePool that was asked about.
+func (r *Removal) checkOtherFixes(about report.Subject, findings []report.Finding) {
 	for i := range findings {
-		r.verify(about, &findings[i], findings[i].Severity != report.Info, nil)
+		r.checkFix(about, &findings[i], findings[i].Severity != report.Info, nil)
 	}
 }
 
 // effect completes the check of a fix that clears its finding.
 type effect func(after *Removal, out *report.Check)
 
-// verify checks the remedies of a finding in order, up to the first that does not fail, which is the one that is shown.
-func (r *Removal) verify(about report.Subject, f *report.Finding, shown bool, complete effect) {
+// checkFix checks the remedies of a finding in order, up to the first that does not fail, which is the one that is shown.
+func (r *Removal) checkFix(about report.Subject, f *report.Finding, shown bool, complete effect) {
 	if !scaledown.Simulated(*f) {
 		return
 	}

@@ -13,9 +13,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// verifyPod records the outcome of the remedies that change or recreate a pod, and adds what would pass where one does not.
+// checkPodFixes records the outcome of the remedies that change or recreate a pod, and adds what would pass where one does not.
 // Each knows its own pod, which need not be the subject of the report.
-func verifyPod(pod *facts.Pod, findings []report.Finding) {
+func checkPodFixes(pod *facts.Pod, findings []report.Finding) {
 	placement.CheckSettings(pod, findings)
 	for i, f := range findings {
 		if !slices.ContainsFunc(f.Remedies, func(r report.Remedy) bool { return r.Intent != nil }) {

@@ -15,10 +15,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// settleFixes is the last step for the fixes of every report, after verifyPod and verifyRemoval: each remedy with
+// settleFixes is the last step for the fixes of every report, after checkPodFixes and checkRemovalFixes: each remedy with
 // edits gets an outcome, an undo and the permissions that the user lacks, and one that failed loses its steps.
 func settleFixes(s *snapshot.Snapshot, findings []report.Finding) {
-	verifyPod(nil, findings) // reports of nodes and whatif have fixes for pods too
+	checkPodFixes(nil, findings) // reports of nodes and whatif have fixes for pods too
 	access := sync.OnceValue(func() facts.Access { return facts.ReadAccess(s) })
 	for i := range findings {
 		remedies := slices.Clone(findings[i].Remedies) // findings can share them

@@ -12,7 +12,7 @@ import (
 
 // tryForNode checks the fixes of findings[i]. If they leave the node blocked, it adds the fix that lifts all blockers together.
 func (r *Removal) tryForNode(about report.Subject, v *report.NodeVerdict, findings []report.Finding, i int) {
-	r.verify(about, &findings[i], true, nil)
+	r.checkFix(about, &findings[i], true, nil)
 	switch f := findings[i]; {
 	case v == nil || !scaledown.Blocks(f) || frees(f):
 	case v.Verdict == report.FateBlocked && !isNeed(f):
