@@ -48,7 +48,7 @@ func EditOf(document string) (Edit, bool) {
 	if err != nil || json.Unmarshal(patch, &named) != nil || named.Kind == "" {
 		return Edit{}, false
 	}
-	return Edit{Object: Object{named.APIVersion, named.Kind, named.Metadata.Namespace, named.Metadata.Name}, Type: TypeStrategic, Patch: patch}, true
+	return Edit{Object: Object{APIVersion: named.APIVersion, Kind: named.Kind, Namespace: named.Metadata.Namespace, Name: named.Metadata.Name}, Type: TypeStrategic, Patch: patch}, true
 }
 
 // PatchText is the first patch in the form of a report's "patch" field: a YAML document for a strategic patch,

@@ -9,7 +9,7 @@ import (
 
 func TestCommandAndEditAgree(t *testing.T) {
 	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n1"}, Spec: corev1.NodeSpec{Taints: []corev1.Taint{{Key: "a", Effect: "NoSchedule"}, {Key: "b", Effect: "NoExecute"}}}}
-	web := Object{"apps/v1", "Deployment", "shop", "web"}
+	web := Object{APIVersion: "apps/v1", Kind: "Deployment", Namespace: "shop", Name: "web"}
 	for _, c := range []struct {
 		steps                  Steps
 		command, before, after string

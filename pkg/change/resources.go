@@ -226,6 +226,6 @@ func Copy(o Object, name string, metadata, spec map[string]any) Steps {
 	if len(spec) > 0 {
 		patch["spec"] = spec
 	}
-	e := Edit{Object: Object{o.APIVersion, o.Kind, o.Namespace, name}, Type: TypeCreate, CopyOf: o.Name, Patch: encode(patch)}
+	e := Edit{Object: Object{APIVersion: o.APIVersion, Kind: o.Kind, Namespace: o.Namespace, Name: name}, Type: TypeCreate, CopyOf: o.Name, Patch: encode(patch)}
 	return Get(o).Pipe("kubectl", "patch", "--local", "-f", "-", "-o", "yaml", "-p", string(e.Patch)).Pipe("kubectl", "create", "-f", "-").Making(Modifies, e)
 }

@@ -19,7 +19,7 @@ func (o oneObject) ObjectJSON(Object) ([]byte, error) { return o, nil }
 func (oneObject) Exact(Object, []string, any) bool    { return true }
 func (oneObject) Refuses(_, _ Edit) string            { return "" }
 
-var webDeployment = Object{"apps/v1", "Deployment", "shop", "web"}
+var webDeployment = Object{APIVersion: "apps/v1", Kind: "Deployment", Namespace: "shop", Name: "web"}
 
 func someAmounts(t *rapid.T) corev1.ResourceList {
 	amount := rapid.Map(rapid.SampledFrom([]string{"100m", "1", "1Gi"}), resource.MustParse)

@@ -49,7 +49,7 @@ func Node(s *snapshot.Snapshot, name string, o Options) (report.Report, error) {
 	}
 	verdict := sync.OnceValue(func() *report.NodeVerdict { return removal.verdictOf(name, found) })
 	q.Try = func(findings []report.Finding, i int) { removal.tryForNode(n.Subject(), verdict(), findings, i) }
-	q.Verify = func(findings []report.Finding) {
+	q.CheckFixes = func(findings []report.Finding) {
 		removal.checkOtherFixes(n.Subject(), findings)
 		settleFixes(s, findings)
 	}
@@ -97,9 +97,9 @@ func nodeQuestion(n *facts.Node) check.Question {
 			diagnosis.DoubtConfig(n, found)
 			return found
 		},
-		Combine: check.Combiners(n, nodeCombiners),
-		Verify:  func(findings []report.Finding) { settleFixes(n.Snap, findings) },
-		Tiers:   func(r check.Ranking) []check.Tier { return nodeTiers(r, nil, false) },
+		Combine:    check.Combiners(n, nodeCombiners),
+		CheckFixes: func(findings []report.Finding) { settleFixes(n.Snap, findings) },
+		Tiers:      func(r check.Ranking) []check.Tier { return nodeTiers(r, nil, false) },
 	}
 }
 

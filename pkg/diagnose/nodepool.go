@@ -121,7 +121,7 @@ func (r *Removal) poolQuestion(s *snapshot.Snapshot, kind report.Kind, name stri
 			}
 			r.checkFix(about, &findings[i], true, complete)
 		},
-		Verify: func(findings []report.Finding) {
+		CheckFixes: func(findings []report.Finding) {
 			r.checkOtherFixes(about, findings)
 			settleFixes(s, findings)
 		},

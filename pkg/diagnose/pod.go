@@ -86,7 +86,7 @@ func podQuestion(c *facts.Pod, o Options) check.Question {
 			return found
 		},
 		Combine: check.Combiners(c, slices.Concat(presentCombiners, []check.Combiner[*facts.Pod]{withHistory}, podCombiners)),
-		Verify: func(findings []report.Finding) {
+		CheckFixes: func(findings []report.Finding) {
 			checkPodFixes(c, findings)
 			settleFixes(c.Snap, findings)
 			watch.Offer(c, findings)

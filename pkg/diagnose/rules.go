@@ -38,7 +38,7 @@ var (
 )
 
 // simulator answers whatif and --set.
-var simulator = admission.Simulator{Start: kubelet.StartRules, Cores: kubelet.CoreRules, Placement: placement.PodRules, Verify: settleFixes}
+var simulator = admission.Simulator{Start: kubelet.StartRules, Cores: kubelet.CoreRules, Placement: placement.PodRules, CheckFixes: settleFixes}
 
 // applyOnly runs the rules that can report a wanted code.
 func applyOnly[S any](rules []check.Rule[S], subject S, wanted func(report.Code) bool) []report.Finding {
@@ -48,7 +48,7 @@ func applyOnly[S any](rules []check.Rule[S], subject S, wanted func(report.Code)
 // questionOf is the question for findings that are already known.
 func questionOf(s *snapshot.Snapshot, found []report.Finding) check.Question {
 	return check.Question{
-		Run:    func() []report.Finding { return found },
-		Verify: func(findings []report.Finding) { settleFixes(s, findings) },
+		Run:        func() []report.Finding { return found },
+		CheckFixes: func(findings []report.Finding) { settleFixes(s, findings) },
 	}
 }

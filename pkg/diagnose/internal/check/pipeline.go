@@ -11,8 +11,8 @@ type Question struct {
 	Combine []func([]report.Finding) []report.Finding
 	// Try checks the fixes of a finding that would lead, where that is too costly for all. It only records outcomes.
 	Try func(findings []report.Finding, i int)
-	// Verify checks the remaining fixes.
-	Verify func([]report.Finding)
+	// CheckFixes checks the remaining fixes.
+	CheckFixes func([]report.Finding)
 	// Tiers say how well each finding answers the question. Without them the first finding leads.
 	Tiers func(Ranking) []Tier
 	// Gaps are the data that the rules lacked.
@@ -46,8 +46,8 @@ func (q Question) Answer() ([]report.Finding, *report.Answer) {
 		ranking.Tried[lead] = true
 		lead = q.lead(ranking)
 	}
-	if q.Verify != nil {
-		q.Verify(findings)
+	if q.CheckFixes != nil {
+		q.CheckFixes(findings)
 	}
 	for i := range findings {
 		rankRemedies(&findings[i])

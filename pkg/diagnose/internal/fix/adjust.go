@@ -17,7 +17,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// CheckChange records the outcome of a remedy of [Pod.Change] or its kin. If that remedy does not pass, what would comes
+// CheckChange records the outcome of a remedy of [Change] or its kin. If that remedy does not pass, what would comes
 // before it: the largest values that are accepted, and the same values with a raised LimitRange or ResourceQuota.
 // Other remedies are returned as they are.
 func CheckChange(r report.Remedy, kubelet Kubelet) []report.Remedy {

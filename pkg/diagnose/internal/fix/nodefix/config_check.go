@@ -71,7 +71,7 @@ func CheckConfig(n *managers.Node, r *report.Remedy, judge func(after *managers.
 	r.Check = judge(after)
 }
 
-// CheckGone is [Node.CheckConfig] for a finding that follows from the configuration alone.
+// CheckGone is [CheckConfig] for a finding that follows from the configuration alone.
 func CheckGone(n *managers.Node, r *report.Remedy, gone func(after *managers.Node) bool) {
 	CheckConfig(n, r, func(after *managers.Node) *report.Check {
 		if !gone(after) {
@@ -86,7 +86,7 @@ func CheckGone(n *managers.Node, r *report.Remedy, gone func(after *managers.Nod
 	})
 }
 
-// CheckStart is [Node.CheckConfig] for a fault that stops the kubelet.
+// CheckStart is [CheckConfig] for a fault that stops the kubelet.
 func CheckStart(n *managers.Node, r *report.Remedy, fault managers.StartFault) {
 	if !slices.Contains(n.StartFaults(), fault) {
 		r.Check = NotChecked(ReplayUnavailable, "The replay of the kubelet's start does not cover this error.")

@@ -28,8 +28,8 @@ type Simulator struct {
 	Start, Cores []check.Rule[*facts.Node]
 	// Placement judge the CPUs and memory of a pod.
 	Placement []check.Rule[*facts.Pod]
-	// Verify checks the fixes of findings. It may be nil.
-	Verify func(*snapshot.Snapshot, []report.Finding)
+	// CheckFixes checks the fixes of findings. It may be nil.
+	CheckFixes func(*snapshot.Snapshot, []report.Finding)
 }
 
 // startFindings are those of a kubelet that does not start.

@@ -73,8 +73,8 @@ func (sim Simulator) question(s *snapshot.Snapshot, r report.Report, nodes []nod
 			return findings
 		})
 	}
-	if sim.Verify != nil {
-		q.Verify = func(findings []report.Finding) { sim.Verify(s, findings) }
+	if sim.CheckFixes != nil {
+		q.CheckFixes = func(findings []report.Finding) { sim.CheckFixes(s, findings) }
 	}
 	return q
 }
