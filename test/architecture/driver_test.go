@@ -84,8 +84,8 @@ var codeLimits = map[string]int{
 	internal + "facts":     0,
 	internal + "fix":       7,
 	internal + "diagnosis": 1,
-	internal + "scaledown": 1,
-	internal + "watch":     1,
+	internal + "scaledown": 26,
+	internal + "watch":     14,
 }
 
 // What is needed of a code outside the rules and the planner is a trait in its catalogue row.
