@@ -439,3 +439,12 @@ func TestNotManaged(t *testing.T) {
 		})
 	}
 }
+
+// A node that only waits for its timer gets no second verdict.
+func TestCooldownIsTheOnlyVerdict(t *testing.T) {
+	w := withAutoscaler().node("", "n2", inGroup("workers"), marked(autoscaler.DeletionCandidateTaint, now.Add(-4*time.Minute)))
+	got := spelled(codesOf(w.read(t).Node("n2"), report.CACooldown, report.ProbablyRemovable, report.ShrinkBlockerUnknown))
+	if want := []string{"ca-cooldown@n2 likely"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

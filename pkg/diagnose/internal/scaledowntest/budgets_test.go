@@ -222,3 +222,20 @@ func TestBlockingEvents(t *testing.T) {
 	answer, _ := w.read(t).Budgets("a")
 	checkDetails(t, answer.Findings, values("53m", "x41"), values("something", "1m"))
 }
+
+// The evidence for a closed window shows each window once, including one that is not active now.
+func TestZeroNowShowsEveryWindow(t *testing.T) {
+	w := budgeted(7, window("2", "", 0), window("0", "0 8 * * *", 4*time.Hour), window("0", "0 1 * * *", 4*time.Hour))
+	found, _ := ruleCase{world: w, pool: "a"}.answer(t, report.BudgetZeroNow)
+	if len(found) != 1 {
+		t.Fatalf("got %q", spelled(found))
+	}
+	shown := map[string]int{}
+	for _, e := range found[0].Because {
+		budget, _, _ := strings.Cut(strings.TrimPrefix(e.Field, "spec.disruption."), ".")
+		shown[budget]++
+	}
+	if active, later := shown["budgets[1]"], shown["budgets[2]"]; active == 0 || active != later {
+		t.Errorf("evidence by budget: %v", shown)
+	}
+}

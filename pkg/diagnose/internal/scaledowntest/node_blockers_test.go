@@ -220,8 +220,7 @@ func TestNodePoolLimitReached(t *testing.T) {
 	}
 	cases := []ruleCase{
 		{name: "all of it", world: use(map[string]string{"cpu": "8"}, map[string]string{"cpu": "8000m"}), want: []string{reached},
-			has:    details{Values: []string{"spec.limits cpu 8 8", "cpu 8 8 0"}, Evidence: []string{"status.resources.cpu", "spec.limits.cpu"}},
-			hasNot: details{Edits: []string{"limits.memory=49Gi"}}},
+			has: details{Values: []string{"spec.limits cpu 8 8", "cpu 8 8 0"}, Evidence: []string{"status.resources.cpu", "spec.limits.cpu"}, Edits: []string{"limits.cpu=12"}}},
 		{name: "more than it", world: use(map[string]string{"cpu": "8"}, map[string]string{"cpu": "9"}), want: []string{reached}, has: details{Values: []string{"cpu 9 8", "0"}}},
 		{name: "a thousandth less", world: use(map[string]string{"cpu": "8"}, map[string]string{"cpu": "7999m"})},
 		{name: "no limit", world: use(nil, map[string]string{"cpu": "8"})},
@@ -230,7 +229,7 @@ func TestNodePoolLimitReached(t *testing.T) {
 		{name: "both", world: use(map[string]string{"memory": "32Gi", "cpu": "8"}, map[string]string{"cpu": "8", "memory": "33Gi"}), want: []string{reached},
 			has: details{Values: []string{"cpu 8 8 33Gi 32Gi", "0"}}},
 		{name: "a status that does not tell it", world: use(map[string]string{"cpu": "8"}, nil), gap: "status.resources of NodePool a"},
-		{name: "nodes", world: counted("2"), want: []string{reached}, has: details{Values: []string{"2 2"}}},
+		{name: "nodes", world: counted("2"), want: []string{reached}, has: details{Values: []string{"2 2"}, Edits: []string{"limits.nodes=3"}}},
 		{name: "one node less", world: counted("3")},
 	}
 	checkRules(t, cases, report.NodePoolLimitReached)

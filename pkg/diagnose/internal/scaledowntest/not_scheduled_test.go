@@ -30,3 +30,17 @@ func TestBesideDaemon(t *testing.T) {
 			has: details{Reasons: []report.Reason{"UnsatisfiableTopology"}, Values: []string{"hostname shop/web-1"}}, hasNot: details{Parts: []string{"DaemonSet"}}},
 	}, report.PodsFitNowhere)
 }
+
+// Without Karpenter's objects its event decides. Only a pod that has no node makes it a matter of pending pods.
+func TestEventNamesPendingPod(t *testing.T) {
+	reported := func(node string) *world {
+		w := edited().pod(node, "p").event("Node", "x", "DisruptionBlocked", "Not all pods would schedule, shop/p => did not tolerate a=b:NoSchedule", time.Minute)
+		w.Pools, w.Claims = nil, nil
+		return w
+	}
+	pending := details{Reasons: []report.Reason{"PendingPod"}}
+	checkRules(t, []ruleCase{
+		{name: "a pending pod", world: reported(""), want: []string{"pods-fit-nowhere@x likely"}, has: pending},
+		{name: "a pod of the node", world: reported("x"), want: []string{"pods-fit-nowhere@x likely"}, hasNot: pending},
+	}, report.PodsFitNowhere)
+}

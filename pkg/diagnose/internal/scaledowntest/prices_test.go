@@ -84,7 +84,7 @@ func TestPriceRules(t *testing.T) {
 		{name: "the gate", world: base().event("Node", "x", "Unconsolidatable", spotDisabled, 5*time.Minute), want: []string{"spot-to-spot-barred@x likely"},
 			has: details{Reasons: []report.Reason{"SpotToSpotDisabled"}}},
 		{name: "a dense node of a Balanced pool", world: balanced(30), want: []string{"balanced-score-below@x likely"},
-			has: details{Arithmetic: []string{"0.2 / 0.8 / 31 / 61 = 0.492 < 0.50"}}},
+			has: details{Values: []string{"0.49 0.50 25.0% 50.8%"}, Arithmetic: []string{"0.2 / 0.8 / 31 / 61 = 0.492 < 0.50"}}},
 		{name: "an average one", world: balanced(9)},
 		{name: "before Balanced", world: func() *world {
 			w := balanced(30)

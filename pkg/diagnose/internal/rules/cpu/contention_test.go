@@ -296,6 +296,10 @@ func contentionFamily() bundletest.Family {
 			alone(b)
 			usesCPUs(b, 2.9, "/kubepods.slice", b.Dir(bundletest.QosGroup), b.Dir(bundletest.PodGroup), b.Dir("app"))
 		}, Want: []string{crowded + "likely"}},
+		{Name: "it has most of the pool and wants more than all of it", On: starvedPod, Edit: func(b *bundletest.Bundle) {
+			alone(b)
+			usesCPUs(b, 2.5, "/kubepods.slice", b.Dir(bundletest.QosGroup), b.Dir(bundletest.PodGroup), b.Dir("app"))
+		}, Want: []string{crowded + "likely"}},
 		{Name: "requests beyond the pool", On: starvedPod, Edit: overbooked, Want: []string{crowded + "proven"},
 			Has: details{Values: []string{"4 200m"}, Arithmetic: []string{"8 − 5 = 3", "= 4430m 3"}}},
 		{Name: "requests of just the pool", On: starvedPod, Edit: func(b *bundletest.Bundle) {

@@ -209,7 +209,7 @@ func adviceFamily() bundletest.Family {
 		{Name: "the pod's meter stands still", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) { b.CPU(bundletest.PodGroup, young, bundletest.CPUCounts{}) }, Want: []string{quota},
 			Reason: "SustainedThrottling", CauseConfidence: report.Proven, Edits: []string{"limits.cpu=2"}, Wording: bundletest.InArithmetic},
 		{Name: "what waiting counts", On: bundletest.ThrottledPod, Want: []string{quota}, Reason: "SustainedThrottling", CauseConfidence: report.Proven,
-			Edits: []string{"limits.cpu=2"}, Has: details{Values: []string{"22.45"}, Parts: []string{"cpu.stat.local"}, Evidence: []string{"throttled_usec=4708896767"}}},
+			Edits: []string{"limits.cpu=2"}, Has: details{Values: []string{"22.45"}, Parts: []string{"cpu.stat.local"}, Evidence: []string{"throttled_usec=5446134278", "some total=2923468018", "full total=2902975387"}}},
 		{Name: "no PSI", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) { b.Drop("app", "cpu.pressure") }, Want: []string{quota}, Reason: "SustainedThrottling",
 			CauseConfidence: report.Proven, Edits: []string{"limits.cpu=2"}, Has: details{Values: []string{"98.75"}}, Wording: bundletest.InArithmetic},
 		{Name: "stranded slices", On: bundletest.ThrottledPod, Edit: both(young, bundletest.Counts(300, 120, 8_400_000, 900_000)), Want: []string{burst},

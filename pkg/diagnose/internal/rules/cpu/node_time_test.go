@@ -6,6 +6,9 @@ import (
 	"strings"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -40,6 +43,29 @@ func logs(line string, minutes int) func(*bundletest.Bundle) {
 	}
 }
 
+// kubeletReports leaves only the kubelet's figures of a full node of 8 CPUs, of which the pod and a neighbour use so many.
+func kubeletReports(own, neighbour float64) func(*bundletest.Bundle) {
+	return func(b *bundletest.Bundle) {
+		bundletest.OnlyAPI(b)
+		const pod = `{"podRef":{"uid":%q},"cpu":{"usageNanoCores":%.0f}}`
+		b.Files["nodes/"+b.Node+"/stats-summary.json"] = fmt.Sprintf(`{"node":{"cpu":{"usageNanoCores":7900000000}},"pods":[`+pod+","+pod+"]}",
+			b.Pod().UID, own*1e9, other(b, "nolimit").UID, neighbour*1e9)
+	}
+}
+
+// exited ends the pod's container, after so many failed probes.
+func exited(failedProbes int) func(*bundletest.Bundle) {
+	return func(b *bundletest.Bundle) {
+		status := b.Status("app")
+		started := status.State.Running.StartedAt
+		status.State = corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: "CrashLoopBackOff"}}
+		status.LastTerminationState.Terminated = &corev1.ContainerStateTerminated{ExitCode: 143, Reason: "Error", StartedAt: started, FinishedAt: metav1.NewTime(started.Add(time.Minute))}
+		for range failedProbes {
+			b.Event("Unhealthy", "app", "Liveness probe failed: context deadline exceeded", started.Add(30*time.Second))
+		}
+	}
+}
+
 func nodeTimeFamily() bundletest.Family {
 	const stuck, hot = "watchdog: BUG: soft lockup - CPU#2 stuck for 23s! [kworker/2:1:12345]", "mce: CPU3: Core temperature above threshold, cpu clock throttled (total events = 1817)"
 	edits := bundletest.InOrder
@@ -54,6 +80,10 @@ func nodeTimeFamily() bundletest.Family {
 		{Name: "the hypervisor takes a little", On: starvedPod, Node: true, Edit: edits(spends(60, 1, 3), podsWait(20e6)), Want: nil},
 		{Name: "a pod beside it", On: starvedPod, Edit: spends(60, 1, 33), Want: []string{slowed + "proven"}},
 		{Name: "a pod beside other pods", On: starvedPod, Edit: spends(99, 0, 0), Want: nil},
+		{Name: "a pod that fills the node", On: starvedPod, Edit: kubeletReports(6.5, 1), Want: []string{busy + "likely"}, Has: details{Values: []string{"6.5 8"}}},
+		{Name: "a neighbour fills the node", On: starvedPod, Edit: kubeletReports(1, 6.5), Want: []string{busy + "possible"}},
+		{Name: "a pod that failed one probe on a full node", On: starvedPod, Edit: edits(kubeletReports(0, 7.5), exited(1)), Want: []string{busy + "possible"}},
+		{Name: "a pod that exited by itself on a full node", On: starvedPod, Edit: edits(kubeletReports(0, 7.5), exited(0)), Want: nil},
 		{Name: "a CPU that stood still", On: starvedPod, Node: true, Edit: edits(spends(10, 0, 0), logs(stuck, 30)), Want: []string{slowed + "proven"},
 			Has: details{Values: []string{"2 23"}}},
 		{Name: "a CPU that stood still yesterday", On: starvedPod, Node: true, Edit: edits(spends(10, 0, 0), logs(stuck, 1500)), Want: nil},

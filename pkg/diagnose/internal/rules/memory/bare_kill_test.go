@@ -2,6 +2,7 @@ package memory
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -68,6 +69,14 @@ func untimedLine(task string) func(*bundletest.Bundle) {
 	}
 }
 
+// inLog replaces text in the kernel log.
+func inLog(old, replacement string) func(*bundletest.Bundle) {
+	return func(b *bundletest.Bundle) {
+		file := "nodes/" + b.Node + "/kernel.log"
+		b.Files[file] = strings.ReplaceAll(b.Files[file], old, replacement)
+	}
+}
+
 // withExitCode gives them another exit code.
 func withExitCode(code int32) func(*bundletest.Bundle) {
 	return func(b *bundletest.Bundle) {
@@ -123,6 +132,9 @@ func lonelyChildFamily() bundletest.Family {
 		{Name: "by its oom_score_adj", On: bundletest.ThrottledPod, Edit: line("5s", "other", 9000, 0), Want: lost("likely"),
 			Edits: []string{"limits.memory=512Mi", "requests.memory=128Mi"}, Has: details{Values: []string{"oom_score_adj"}}},
 		{Name: "at a time that is not known", On: bundletest.ThrottledPod, Edit: line("", "gunicorn", 9000, 0), Want: lost("possible")},
+		{Name: "by its size alone", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(line("5s", "other", 100<<10, 0), inLog(" oom_score_adj:", " other:")), Want: lost("possible")},
+		{Name: "by its size alone, when the node ran out of memory", On: bundletest.ThrottledPod,
+			Edit: bundletest.InOrder(line("5s", "other", 100<<10, 0), inLog(" oom_score_adj:", " other:"), inLog("Memory cgroup out of", "Out of")), Want: nil},
 		{Name: "before it began", On: bundletest.ThrottledPod, Edit: line("-5s", "gunicorn", 9000, 0), Want: nil},
 		{Name: "one that held more than its limit", On: bundletest.ThrottledPod, Edit: line("5s", "gunicorn", 200<<10, 0), Want: nil},
 		{Name: "one of another pod", On: bundletest.ThrottledPod, Edit: line("5s", "other", 9000, 1), Want: nil},

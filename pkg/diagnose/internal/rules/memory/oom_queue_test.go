@@ -58,6 +58,8 @@ func oomdFamily() bundletest.Family {
 		{Name: "ended by its probe when earlyoom killed", On: sigkillPod, Edit: withLine(func(*bundletest.Bundle) string {
 			return `%s smt2 earlyoom[812]: sending SIGKILL to process 7378 uid 1000 "java": oom_score 156, VmRSS 4962 MiB`
 		}), Want: []string{"exit-137-not-oom@app likely"}},
+		{Name: "the node's report names the pod", On: sigkillPod, Node: true, Edit: withOOMD("kernel.log", endedScope, -time.Second), Want: []string{"systemd-oomd-kill@ proven"},
+			Reason: "SystemdOOMD", Has: details{Values: []string{"shop/sigkill app"}}},
 		{Name: "systemd-oomd killed another pod", On: sigkillPod, Edit: withOOMD("kernel.log", func(*bundletest.Bundle) string { return bundletest.OtherScope }, -time.Second), Want: []string{"exit-137-not-oom@app likely"}},
 		{Name: "systemd-oomd killed on another machine", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {
 			b.Files["nodes/smt2/kernel.log"] = oomdLine(bundletest.Captured, bundletest.OtherScope) + oomdLine(bundletest.Captured, "/kubepods.slice")

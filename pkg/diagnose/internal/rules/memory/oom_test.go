@@ -216,6 +216,11 @@ func oomLimitsFamily() bundletest.Family {
 		{Name: "a start that the runtime calls an OOM, nothing left behind", On: tmpfsPod, Edit: bundletest.InOrder(bundletest.OnlyAPI, func(b *bundletest.Bundle) {
 			b.End("app").Message = "failed to create containerd task: runc create failed: container init was OOM-killed (memory limit too low?): unknown"
 		}), Want: []string{"container-start-oom@app likely"}, Reason: "MemoryLimitTooSmall", Edits: []string{"limits.memory=128Mi", "requests.memory=128Mi"}},
+		{Name: "a SystemOOM at the end, and no limit", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.OnlyAPI, func(b *bundletest.Bundle) {
+			b.Container("app").Resources.Limits = nil
+			b.Events = append(b.Events, corev1.Event{ObjectMeta: metav1.ObjectMeta{Name: "smt2.2", Namespace: "default"}, LastTimestamp: b.End("app").FinishedAt,
+				InvolvedObject: corev1.ObjectReference{Kind: "Node", Name: "smt2"}, Reason: "SystemOOM", Message: "System OOM encountered, victim process: eat, pid: 333"})
+		}), Want: []string{"node-oom@app likely"}, Reason: "NodeMemoryExhausted", Has: details{Evidence: []string{"SystemOOM"}}, Wording: bundletest.InFigures},
 		{Name: "a SystemOOM at the end, no counters", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.OnlyAPI, func(b *bundletest.Bundle) {
 			at := b.End("app").FinishedAt
 			b.Events = append(b.Events, corev1.Event{ObjectMeta: metav1.ObjectMeta{Name: "smt2.2", Namespace: "default"}, LastTimestamp: at,
