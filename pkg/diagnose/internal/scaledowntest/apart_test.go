@@ -82,7 +82,7 @@ func TestFloorRules(t *testing.T) {
 			has: details{Values: []string{"2 hostname", "kubernetes.io/hostname 2"}, Evidence: []string{"spec.topologySpreadConstraints"}}},
 		{name: "spread over hostname with room for two", world: three(spread(corev1.LabelHostname, 2))},
 		{name: "spread over zones", world: zones("zone-b").node("a", "n4", sized("small", "512Mi")), node: []string{"topology-spread-floor@n1 likely"}, pool: []string{"topology-spread-floor@n1 likely"},
-			has: details{Values: []string{"2", "topology.kubernetes.io/zone 3"}}},
+			has: details{Values: []string{"2", "topology.kubernetes.io/zone 3"}}, wording: bundletest.InSummary},
 		{name: "spread over zones, the last of its zone", world: zones("zone-b"), node: []string{"topology-spread-floor@n1 likely"}, pool: []string{"topology-spread-floor@n1 likely"}},
 		{name: "spread over zones with room in its own", world: zones("zone-a"), pool: []string{"topology-spread-floor@n2 likely"}},
 		{name: "both on a node each", world: edit(three(), func(w *world) {

@@ -229,13 +229,13 @@ func TestAutoscalerTakes(t *testing.T) {
 	const takes = "probably-removable@x likely"
 	checkRules(t, []ruleCase{
 		{name: "its pod fits elsewhere", world: two(), want: []string{takes},
-			has: details{Values: []string{"shop/p n1", "2", "10m"}, Evidence: []string{"--scale-down-unneeded-time"}}},
+			has: details{Values: []string{"shop/p n1", "2", "10m"}, Evidence: []string{"--scale-down-unneeded-time"}}, wording: bundletest.InSummary},
 		{name: "empty", world: withAutoscaler().node("", "x", inGroup("workers")), want: []string{takes}, wording: bundletest.InSummary},
 		{name: "a pod holds it", world: two(bare)},
 		{name: "the group is at its minimum", world: two().status(group("workers", 2, 2))},
 		{name: "in no group that is known", world: two().status()},
 		{name: "no group is known", world: func() *world { w := two(); delete(w.files, scaledown.StatusFile); return w }(), want: []string{"probably-removable@x possible"},
-			has: details{Evidence: []string{"--scale-down-unneeded-time"}}},
+			has: details{Evidence: []string{"--scale-down-unneeded-time"}}, wording: bundletest.InSummary},
 	}, report.ProbablyRemovable)
 }
 

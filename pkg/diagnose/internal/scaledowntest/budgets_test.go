@@ -86,9 +86,10 @@ func TestBudgetRules(t *testing.T) {
 			wording: bundletest.InArithmetic},
 		{name: "a budget of no nodes", world: budgeted(0, window("10%", "", 0)), want: []string{open}},
 		{name: "weekday 7", world: budgeted(3, window("50%", "", 0), window("1", "0 9 * * 7", time.Hour, karpenter.Drifted)), want: []string{invalid},
-			has: details{Reasons: []report.Reason{"InvalidSchedule"}, Values: []string{"0 6", "7 6"}, Edits: []string{"budgets.1.schedule=0 9 * * 0"}, Commands: []string{`"0 9 * * 7"`}}},
+			has:     details{Reasons: []report.Reason{"InvalidSchedule"}, Values: []string{"0 6", "7 6"}, Edits: []string{"budgets.1.schedule=0 9 * * 0"}, Commands: []string{`"0 9 * * 7"`}},
+			wording: bundletest.InSummary},
 		{name: "a zone in the schedule", world: budgeted(3, window("1", "TZ=Asia/Seoul 0 9 * * *", time.Hour)), want: []string{invalid},
-			has: details{Reasons: []report.Reason{"InvalidSchedule"}, Evidence: []string{"spec.disruption.budgets[0].schedule"}}},
+			has: details{Reasons: []report.Reason{"InvalidSchedule"}, Evidence: []string{"spec.disruption.budgets[0].schedule"}}, wording: bundletest.InRemedies},
 		{name: "a number too long", world: budgeted(3, window("99999999999999999999", "", 0)), want: []string{invalid},
 			has: details{Reasons: []report.Reason{"InvalidNodes"}, Values: []string{"99999999999999999999"}}},
 		{name: "never fires", world: budgeted(3, window("50%", "", 0), window("0", "0 0 30 2 *", time.Hour, karpenter.Drifted)), want: []string{never, always, open}},
@@ -103,7 +104,8 @@ func TestBudgetRules(t *testing.T) {
 			has: details{Values: []string{"Empty 2 Drifted 2 Underutilized 2", "20", "Empty 4 Drifted unlimited"}}},
 		{name: "windows that meet", world: budgeted(20, window("20%", "0 6 * * *", 20*time.Hour), window("30%", "0 2 * * *", 4*time.Hour)), want: []string{open}},
 		{name: "no list is 10%", world: budgeted(20), want: []string{open}, has: details{Values: []string{"20", "Empty 2 Drifted 2 Underutilized 2"}}},
-		{name: "an empty list", world: budgeted(3, []karpenter.Budget{}...), want: []string{replaced, open}, hasNot: details{Edits: []string{"-.duration=4h0m"}}},
+		{name: "an empty list", world: budgeted(3, []karpenter.Budget{}...), want: []string{replaced, open}, hasNot: details{Edits: []string{"-.duration=4h0m"}},
+			wording: bundletest.InSummary},
 		{name: "1 of a pool that gives only empty nodes", world: budgeted(3, window("1", "", 0)).edit(func(p *karpenter.NodePool) { p.Spec.Disruption.ConsolidationPolicy = karpenter.WhenEmpty }), want: []string{open}},
 		{name: "1 of one node", world: budgeted(1, window("1", "", 0)), want: []string{open}},
 		{name: "a zone that changes its clock", world: budgeted(7, window("20%", "", 0), window("1", "0 8 * * *", 4*time.Hour)), zone: newYork, want: []string{local, open},
@@ -112,17 +114,17 @@ func TestBudgetRules(t *testing.T) {
 		{name: "NodeClaims that nobody collected", world: func() *world { w := budgeted(7, window("20%", "", 0)); w.Claims = nil; return w }(), want: []string{"budgets-open@a likely"},
 			has: details{Values: []string{"20%"}}, wording: bundletest.InSummary},
 		{name: "an hour in each hour", world: func() *world { w := budgeted(7, window("1", "@hourly", time.Hour)); w.Claims = nil; return w }(), want: []string{"budgets-open@a likely"},
-			has: details{Values: []string{"1"}}},
+			has: details{Values: []string{"1"}}, wording: bundletest.InFigures | bundletest.InSummary},
 		{name: "the least of two for nodes that nobody collected", world: func() *world { w := budgeted(7, window("20%", "", 0), window("3", "", 0)); w.Claims = nil; return w }(), want: []string{"budgets-open@a likely"},
 			has: details{Values: []string{"20% 3"}}},
 		{name: "0 whatever the nodes", world: func() *world { w := budgeted(7, window("0%", "", 0)); w.Nodes = nil; return w }(), want: []string{always},
-			has: details{Values: []string{"0%"}}},
+			has: details{Values: []string{"0%"}}, wording: bundletest.InSummary},
 		{name: "a percentage of unknown nodes beside an open window", world: func() *world {
 			w := budgeted(7, window("10%", "", 0), window("0", "0 2 * * *", 8*time.Hour))
 			w.Nodes = nil
 			return w
 		}(), want: []string{zeroNow, noReasons},
-			has: details{Values: []string{"0", "2026-07-14T10:00:00Z"}}, wording: bundletest.InSummary},
+			has: details{Values: []string{"0", "2026-07-14T10:00:00Z"}}, wording: bundletest.InArithmetic | bundletest.InSummary},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if c.at.IsZero() {

@@ -125,7 +125,8 @@ func TestElsewhereRules(t *testing.T) {
 			cpus("1")(&w.Pods[2])
 			w.Claims[2].Status.LastPodEventTime = metav1.NewTime(now.Add(-10 * time.Second))
 		}).event("Node", "n1", "Unconsolidatable", noSchedule, 5*time.Minute)},
-		{name: "a volume's zone", world: zones(), want: []string{"volume-zone@n1 likely"}, has: details{Values: []string{"zone-a", "2", "cpu n2", "api:persistentvolumes/vol"}}},
+		{name: "a volume's zone", world: zones(), want: []string{"volume-zone@n1 likely"}, has: details{Values: []string{"zone-a", "2", "cpu n2", "api:persistentvolumes/vol"}},
+			wording: bundletest.InSummary},
 		{name: "a volume's zone, of a pod that counts for nothing", world: edit(zones(), func(w *world) {
 			w.Pods[0].Annotations = map[string]string{"controller.kubernetes.io/pod-deletion-cost": "-2147483648"}
 		})},
@@ -143,9 +144,9 @@ func TestElsewhereRules(t *testing.T) {
 		})},
 		{name: "a zone that no pool reaches", world: edit(zones(), func(w *world) {
 			w.Pools[0].Spec.Template.Spec.Requirements = []karpenter.Requirement{{NodeSelectorRequirement: corev1.NodeSelectorRequirement{Key: corev1.LabelTopologyZone, Operator: corev1.NodeSelectorOpIn, Values: []string{"zone-b"}}}}
-		}), want: []string{"pods-fit-nowhere@n1 likely", "volume-zone@n1 likely"}, has: details{Reasons: []report.Reason{"VolumeZone"}}},
+		}), want: []string{"pods-fit-nowhere@n1 likely", "volume-zone@n1 likely"}, has: details{Reasons: []report.Reason{"VolumeZone"}}, wording: bundletest.InSummary},
 		{name: "several new nodes", world: full(limited("cpu", "100")).event("Node", "n1", "Unconsolidatable", "Can't remove without creating 2 candidates", 5*time.Minute),
-			want: []string{"needs-several-replacements@n1 likely"}, has: details{Values: []string{"2"}, Arithmetic: []string{"= 1300m < 2"}}},
+			want: []string{"needs-several-replacements@n1 likely"}, has: details{Values: []string{"2"}, Arithmetic: []string{"= 1300m < 2"}}, wording: bundletest.InSummary},
 		{name: "several, as the pods prefer to be apart", world: full(limited("cpu", "100")).pod("n1", "q", softly).pod("n1", "r", softly).event("Node", "n1", "Unconsolidatable", "Can't remove without creating 2 candidates", 5*time.Minute),
 			want: []string{"needs-several-replacements@n1 likely"},
 			has:  details{Reasons: []report.Reason{"PreferredAntiAffinity"}, Values: []string{"kubernetes.io/hostname", "PREFERENCE_POLICY"}}},

@@ -51,11 +51,12 @@ func TestAlreadyDisrupting(t *testing.T) {
 	}
 	checkRules(t, []ruleCase{
 		{name: "nothing", world: edited()},
-		{name: "chosen", world: edited(chosen), want: []string{going}, has: details{Values: []string{"Underutilized 2026-07-14T08:58:00Z 2m"}}},
+		{name: "chosen", world: edited(chosen), want: []string{going}, has: details{Values: []string{"Underutilized 2026-07-14T08:58:00Z 2m"}}, wording: bundletest.InSummary},
 		{name: "chosen no more", world: edited(with(karpenter.ConditionDisruptionReason, "False", "Underutilized", "", time.Minute))},
-		{name: "the taint alone", world: edited(disruptedTaint), want: []string{going}, has: details{Evidence: []string{"spec.taints=karpenter.sh/disrupted:NoSchedule"}}},
+		{name: "the taint alone", world: edited(disruptedTaint), want: []string{going}, has: details{Evidence: []string{"spec.taints=karpenter.sh/disrupted:NoSchedule"}},
+			wording: bundletest.InSummary},
 		{name: "the taint alone, and chosen no more", world: edited(disruptedTaint, with(karpenter.ConditionDisruptionReason, "False", "Underutilized", "", time.Minute)), want: []string{going},
-			has: details{Values: []string{"api:nodes/x"}}, hasNot: details{Parts: []string{"Underutilized"}}},
+			has: details{Values: []string{"api:nodes/x"}}, hasNot: details{Parts: []string{"Underutilized"}}, wording: bundletest.InSummary},
 		{name: "another effect is no such taint", world: edited(func(n *corev1.Node, c *karpenter.NodeClaim) {
 			disruptedTaint(n, c)
 			n.Spec.Taints[0].Effect = "PreferNoSchedule"
@@ -71,7 +72,7 @@ func TestAlreadyDisrupting(t *testing.T) {
 			wording: bundletest.InSummary},
 		{name: "volumes are gone", world: draining(with(karpenter.ConditionVolumesDetached, "True", "x", "", time.Minute)), want: []string{going}, wording: bundletest.InSummary},
 		{name: "the instance goes", world: edited(with(karpenter.ConditionInstanceTerminating, "True", "x", "", time.Minute)), want: []string{going},
-			has: details{Evidence: []string{"status.conditions[InstanceTerminating]"}}},
+			has: details{Evidence: []string{"status.conditions[InstanceTerminating]"}}, wording: bundletest.InSummary},
 		{name: "pods that nobody collected", world: func() *world { w := draining(); w.Pods = nil; return w }(), want: []string{going}, wording: bundletest.InSummary},
 		{name: "draining beyond its end", world: draining(bounded(5*time.Minute)).pod("x", "p"), want: []string{going},
 			has: details{Values: []string{"1 shop/p", "terminationGracePeriod 2026-07-14T08:55:00Z"}}, wording: bundletest.InSummary},
@@ -92,13 +93,14 @@ func TestDrainStuck(t *testing.T) {
 	pending := func(p *corev1.Pod) { p.Status.Phase, p.Status.Conditions = corev1.PodPending, nil }
 	checkRules(t, []ruleCase{
 		{name: "a protected pod", world: drain(time.Second).pod("x", "p", protected("true")).pod("x", "q"), want: []string{stuck},
-			has: details{Reasons: []report.Reason{"PodAnnotated"}, Values: []string{"2026-07-14T08:59:59Z 1s", "shop/p karpenter.sh/do-not-disrupt", "2 1"}}},
+			has: details{Reasons: []report.Reason{"PodAnnotated"}, Values: []string{"2026-07-14T08:59:59Z 1s", "shop/p karpenter.sh/do-not-disrupt", "2 1"}}, wording: bundletest.InSummary},
 		{name: "pods that nothing holds", world: drain(lateEviction-time.Second).pod("x", "p")},
 		{name: "pods that nothing holds and nobody evicts", world: drain(lateEviction).pod("x", "p"), want: []string{"drain-stuck@x likely"},
 			has: details{Reasons: []report.Reason{"PodsNotEvicted"}, Values: []string{"shop/p"}, Commands: []string{"kubectl -n shop delete pod p"}}},
 		{name: "one of them has only come", world: drain(time.Hour).pod("x", "p").pod("x", "q", func(p *corev1.Pod) { p.CreationTimestamp = metav1.NewTime(now.Add(-time.Minute)) })},
 		{name: "an attachment that stays", world: drain(time.Hour, detaching(lateDetach)).event("Node", "x", "AwaitingVolumeDetachment", "Awaiting deletion of bound volumeattachments (csi-1, csi-2)", time.Minute), want: []string{stuck},
-			has: details{Reasons: []report.Reason{"AwaitingVolumeDetachment"}, Values: []string{"VolumeAttachment csi-1"}, Commands: []string{"kubectl describe volumeattachments csi-1"}}},
+			has:     details{Reasons: []report.Reason{"AwaitingVolumeDetachment"}, Values: []string{"VolumeAttachment csi-1"}, Commands: []string{"kubectl describe volumeattachments csi-1"}},
+			wording: bundletest.InSummary},
 		{name: "an attachment that nobody names", world: drain(time.Hour, detaching(lateDetach), bounded(2*time.Hour)), want: []string{stuck},
 			has: details{Reasons: []report.Reason{"AwaitingVolumeDetachment"}, Values: []string{"2026-07-14T10:00:00Z"}, Commands: []string{"kubectl get volumeattachments"}}},
 		{name: "volumes that are being detached", world: drain(time.Hour, detaching(lateDetach-time.Second))},
@@ -135,7 +137,8 @@ func TestDrainStuck(t *testing.T) {
 			wording: bundletest.InSummary},
 		{name: "with an end that its pool has got since", world: drain(time.Hour).edit(func(p *karpenter.NodePool) {
 			p.Spec.Template.Spec.TerminationGracePeriod = &metav1.Duration{Duration: 4 * time.Hour}
-		}).pod("x", "p", protected("true")), want: []string{stuck}, has: details{Reasons: []report.Reason{"PodAnnotated"}, Values: []string{"terminationGracePeriod", "4h"}}},
+		}).pod("x", "p", protected("true")), want: []string{stuck}, has: details{Reasons: []report.Reason{"PodAnnotated"}, Values: []string{"terminationGracePeriod", "4h"}},
+			wording: bundletest.InSummary},
 		{name: "the pod's end has come", world: drain(59*time.Minute, bounded(time.Hour)).pod("x", "p", protected("true"), graced(60))},
 		{name: "a second before it", world: drain(59*time.Minute, bounded(time.Hour)).pod("x", "p", protected("true"), graced(59)), want: []string{stuck}},
 		{name: "an end that nobody can read", world: drain(time.Hour, func(_ *corev1.Node, c *karpenter.NodeClaim) {
@@ -183,9 +186,9 @@ func TestDriftQueued(t *testing.T) {
 		{name: "not", world: edited()},
 		{name: "marked no more", world: edited(with(karpenter.ConditionDrifted, "False", "NodePoolDrifted", "", time.Minute))},
 		{name: "by the provider", world: edited(with(karpenter.ConditionDrifted, "True", "AMIDrift", "", time.Minute)), want: []string{proven},
-			has: details{Values: []string{"AMIDrift"}, Evidence: []string{"status.conditions[Drifted]=AMIDrift"}}},
+			has: details{Values: []string{"AMIDrift"}, Evidence: []string{"status.conditions[Drifted]=AMIDrift"}}, wording: bundletest.InEvidence},
 		{name: "a hash that differs", world: ofHash("2", "1", "v3"), want: []string{likely},
-			has: details{Values: []string{"NodePoolDrifted"}, Evidence: []string{"metadata.annotations[karpenter.sh/nodepool-hash]"}}},
+			has: details{Values: []string{"NodePoolDrifted"}, Evidence: []string{"metadata.annotations[karpenter.sh/nodepool-hash]"}}, wording: bundletest.InSummary},
 		{name: "a hash that does not", world: ofHash("1", "1", "v3")},
 		{name: "hashes of two versions", world: ofHash("2", "1", "v2")},
 		{name: "before the launch", world: ofHash("2", "1", "v3", with(karpenter.ConditionLaunched, "Unknown", "x", "", 0))},
@@ -202,15 +205,16 @@ func TestDriftQueued(t *testing.T) {
 		{name: "budgets that are used up", world: edited(drifted).node("a", "y", chosen).edit(budgets(window("1", "", 0))), want: []string{proven},
 			has: details{Values: []string{"1 Drifted", "1 2 1 0"}}},
 		{name: "budgets that nobody can read", world: edited(drifted).edit(budgets(window("1", "0 9 * * 7", time.Hour))), want: []string{proven}, wording: bundletest.InSummary},
-		{name: "a pod keeps it", world: edited(drifted).pod("x", "p", protected("true")), want: []string{proven}, has: details{Values: []string{"shop/p"}}},
+		{name: "a pod keeps it", world: edited(drifted).pod("x", "p", protected("true")), want: []string{proven}, has: details{Values: []string{"shop/p"}}, wording: bundletest.InSummary},
 		{name: "a pod keeps it, and a grace period forgives that", world: edited(drifted, bounded(time.Hour)).pod("x", "p", protected("true")), want: []string{proven},
 			wording: bundletest.InSummary},
-		{name: "a budget of pods keeps it", world: edited(drifted).pod("x", "p").pdb("b"), want: []string{proven}, has: details{Values: []string{"[shop/b]"}}},
+		{name: "a budget of pods keeps it", world: edited(drifted).pod("x", "p").pdb("b"), want: []string{proven}, has: details{Values: []string{"[shop/b]"}},
+			wording: bundletest.InSummary},
 		{name: "a budget of pods keeps it, and a grace period forgives that", world: edited(drifted, bounded(time.Hour)).pod("x", "p").pdb("b"), want: []string{proven},
 			wording: bundletest.InSummary},
 		{name: "the grace period forgives no annotation of the node", world: edited(drifted, bounded(time.Hour), func(n *corev1.Node, _ *karpenter.NodeClaim) {
 			n.Annotations = map[string]string{karpenter.DoNotDisruptAnnotation: "true"}
-		}), want: []string{proven}, has: details{Values: []string{"karpenter.sh/do-not-disrupt"}}},
+		}), want: []string{proven}, has: details{Values: []string{"karpenter.sh/do-not-disrupt"}}, wording: bundletest.InSummary},
 		{name: "pods that nobody collected", world: func() *world { w := edited(drifted); w.Pods = nil; return w }(), want: []string{proven}, wording: bundletest.InSummary},
 		{name: "budgets of pods that nobody collected", world: func() *world { w := edited(drifted); w.PDBs = nil; return w }(), want: []string{proven},
 			wording: bundletest.InSummary},
@@ -255,7 +259,8 @@ func TestExpiryIgnoresBudget(t *testing.T) {
 	day := 24 * time.Hour
 	checkRules(t, []ruleCase{
 		{name: "within a day", world: expires(25 * time.Hour), want: []string{proven},
-			has: details{Values: []string{"2026-07-15T09:00:00Z 24h 2026-07-14T08:00:00Z expireAfter 25h0m0s", "Empty unlimited Drifted Underutilized", "terminationGracePeriod"}, Arithmetic: []string{"2026-07-14T08:00:00Z + 25h0m0s = 2026-07-15T09:00:00Z"}, Commands: []string{"kubectl delete nodeclaims.karpenter.sh x-claim"}}},
+			has:     details{Values: []string{"2026-07-15T09:00:00Z 24h 2026-07-14T08:00:00Z expireAfter 25h0m0s", "Empty unlimited Drifted Underutilized", "terminationGracePeriod"}, Arithmetic: []string{"2026-07-14T08:00:00Z + 25h0m0s = 2026-07-15T09:00:00Z"}, Commands: []string{"kubectl delete nodeclaims.karpenter.sh x-claim"}},
+			wording: bundletest.InSummary},
 		{name: "a second more than a day", world: expires(25*time.Hour + time.Second)},
 		{name: "far, when budgets allow nothing", world: expires(30 * day).edit(closed), want: []string{proven},
 			has: details{Values: []string{"2026-08-13T08:00:00Z 719h", "Empty 0 Drifted 0 Underutilized 0"}}, hasNot: details{Commands: []string{"kubectl delete"}}},
@@ -268,7 +273,8 @@ func TestExpiryIgnoresBudget(t *testing.T) {
 		})},
 		{name: "over", world: expires(time.Hour), want: []string{proven}, has: details{Values: []string{"2026-07-14T09:00:00Z 0s"}},
 			hasNot: details{Commands: []string{"kubectl delete"}}, wording: bundletest.InSummary},
-		{name: "long over", world: expires(30 * time.Minute), want: []string{proven}, has: details{Values: []string{"30m"}}, hasNot: details{Commands: []string{"kubectl delete"}}},
+		{name: "long over", world: expires(30 * time.Minute), want: []string{proven}, has: details{Values: []string{"30m"}}, hasNot: details{Commands: []string{"kubectl delete"}},
+			wording: bundletest.InSummary},
 		{name: "long over by then", world: expires(2 * time.Hour), at: now.Add(2 * time.Hour), want: []string{proven}, has: details{Values: []string{"1h"}},
 			hasNot: details{Edits: []string{"NodeClaim x-claim delete"}}, wording: bundletest.InSummary},
 		{name: "a second before", world: expires(time.Hour), at: now.Add(-time.Second), want: []string{proven}, has: details{Values: []string{"1s"}}},
@@ -276,7 +282,7 @@ func TestExpiryIgnoresBudget(t *testing.T) {
 			has: details{Values: []string{"30m terminationGracePeriod"}, Edits: []string{"NodeClaim x-claim delete"}}, wording: bundletest.InSummary},
 		{name: "deleted for it", world: expires(50*time.Minute, deleted(10*time.Minute-20*time.Second)), want: []string{likely},
 			has:    details{Values: []string{"2026-07-14T08:50:20Z 2026-07-14T08:50:00Z"}, Evidence: []string{"metadata.deletionTimestamp=2026-07-14T08:50:20Z"}},
-			hasNot: details{Commands: []string{"kubectl delete"}}},
+			hasNot: details{Commands: []string{"kubectl delete"}}, wording: bundletest.InEvidence},
 		{name: "deleted long after", world: expires(50*time.Minute, deleted(time.Minute)), want: []string{likely},
 			has: details{Values: []string{"2026-07-14T08:50:00Z", "2026-07-14T08:59:00Z"}}},
 		{name: "deleted that second", world: expires(50*time.Minute, deleted(10*time.Minute)), want: []string{likely}},
@@ -326,7 +332,8 @@ func TestRepairIgnoresBudget(t *testing.T) {
 	on := "NodeRepair=true,SpotToSpotConsolidation=false"
 	checkRules(t, []ruleCase{
 		{name: "not ready", world: gated(edited(sick(corev1.NodeReady, "False", 10*time.Minute)), on), want: []string{likely},
-			has: details{Values: []string{"Ready False 2026-07-14T08:50:00Z", "2026-07-14T09:20:00Z"}, Arithmetic: []string{"2026-07-14T08:50:00Z + 30m = 2026-07-14T09:20:00Z 1 = 1 1"}, Evidence: []string{"env.FEATURE_GATES"}}},
+			has:     details{Values: []string{"Ready False 2026-07-14T08:50:00Z", "2026-07-14T09:20:00Z"}, Arithmetic: []string{"2026-07-14T08:50:00Z + 30m = 2026-07-14T09:20:00Z 1 = 1 1"}, Evidence: []string{"env.FEATURE_GATES"}},
+			wording: bundletest.InSummary},
 		{name: "the time has come", world: gated(edited(sick(corev1.NodeReady, "Unknown", 30*time.Minute)), on), want: []string{likely},
 			has: details{Values: []string{"2026-07-14T09:00:00Z"}}},
 		{name: "an accelerator", world: gated(edited(sick("AcceleratedHardwareReady", "False", 9*time.Minute)), on), want: []string{likely},
@@ -345,7 +352,7 @@ func TestRepairIgnoresBudget(t *testing.T) {
 		}), on)},
 		{name: "a fifth of the pool, rounded up", world: gated(crowd(4, 1), on), want: []string{likely}, has: details{Arithmetic: []string{"6 = 2 2"}},
 			wording: bundletest.InSummary},
-		{name: "more than that", world: gated(crowd(3, 1), on), want: []string{likely}, has: details{Values: []string{"1", "5 2"}}},
+		{name: "more than that", world: gated(crowd(3, 1), on), want: []string{likely}, has: details{Values: []string{"1", "5 2"}}, wording: bundletest.InSummary},
 		{name: "1.6", world: gated(edited(sick(corev1.NodeReady, "False", time.Minute)), on), version: "1.6.4", want: []string{likely}},
 		{name: "1.0 has no repair", world: gated(edited(sick(corev1.NodeReady, "False", time.Minute)), on), version: "1.0.8"},
 		{name: "1.15 repairs by budget", world: gated(edited(sick(corev1.NodeReady, "False", time.Minute)), on), version: "1.15.0"},

@@ -62,7 +62,7 @@ func TestNodeDoNotDisrupt(t *testing.T) {
 	checkRules(t, []ruleCase{
 		{name: "true", world: edited(annotated("true")), want: []string{kept},
 			has:    details{Values: []string{"karpenter.sh/do-not-disrupt", "api:nodes/x"}, Commands: []string{"kubectl annotate nodes x karpenter.sh/do-not-disrupt-"}},
-			hasNot: details{Commands: []string{"template"}}},
+			hasNot: details{Commands: []string{"template"}}, wording: bundletest.InSummary},
 		{name: "none", world: edited()},
 		{name: "True", world: edited(annotated("True"))},
 		{name: "a duration", world: edited(annotated("1h"))},
@@ -96,20 +96,20 @@ func TestNodeNominated(t *testing.T) {
 	const blocked = "Node is nominated for a pending pod"
 	checkRules(t, []ruleCase{
 		{name: "a pod", world: nominated(edited(), onX, 19*time.Second), want: []string{likely},
-			has: details{Values: []string{"1", "2026-07-14T09:00:01Z"}, Arithmetic: []string{"× 10s 10s = 20s"}}},
+			has: details{Values: []string{"1", "2026-07-14T09:00:01Z"}, Arithmetic: []string{"× 10s 10s = 20s"}}, wording: bundletest.InSummary},
 		{name: "it has passed this second", world: nominated(edited(), onX, 20*time.Second)},
 		{name: "later than the moment", world: nominated(edited(), onX, -time.Second)},
 		{name: "onto another", world: nominated(edited(), "Pod should schedule on: nodeclaim/y-claim, node/xy", time.Second)},
 		{name: "onto a NodeClaim without a node", world: nominated(edited(), "Pod should schedule on: nodeclaim/x-claim", time.Second)},
 		{name: "the same pod twice", world: nominated(nominated(edited(), onX, 15*time.Second), onX, 5*time.Second), want: []string{likely},
-			has: details{Values: []string{"1", "2026-07-14T09:00:15Z"}}},
+			has: details{Values: []string{"1", "2026-07-14T09:00:15Z"}}, wording: bundletest.InSummary},
 		{name: "two pods", world: nominated(edited(), onX, 15*time.Second).event("Pod", "other", "Nominated", onX, 5*time.Second), want: []string{likely},
-			has: details{Values: []string{"2", "api:events/default/other.1"}}},
+			has: details{Values: []string{"2", "api:events/default/other.1"}}, wording: bundletest.InSummary},
 		{name: "again and again, for a pod that does not start", world: nominated(edited().pod("", "waiting"), onX, time.Second), want: []string{likely},
 			has: details{Reasons: []report.Reason{"PodStaysPending"}, Values: []string{"shop/waiting", "1h"}, Commands: []string{"kubectl -n shop describe pod waiting"}}},
 		{name: "an event of something else", world: edited().event("Node", "x", "Nominated", onX, time.Second)},
 		{name: "Karpenter's word alone", world: edited().event("Node", "x", "DisruptionBlocked", blocked, 19*time.Second), want: []string{possible},
-			has: details{Values: []string{"2026-07-14T09:00:01Z"}}},
+			has: details{Values: []string{"2026-07-14T09:00:01Z"}}, wording: bundletest.InSummary},
 		{name: "its word of before", world: edited().event("Node", "x", "DisruptionBlocked", blocked, 20*time.Second)},
 		{name: "it has said something else since", world: edited().event("Node", "x", "DisruptionBlocked", blocked, 19*time.Second).event("Node", "x", "Unconsolidatable", "Can't replace with a cheaper node", 5*time.Second)},
 		{name: "its word in 1.0", world: edited().event("Node", "x", "DisruptionBlocked", "Cannot disrupt Node: state node is nominated for a pending pod", time.Second), version: "1.0.8", want: []string{possible}},
@@ -131,7 +131,8 @@ func TestNodeClaimNotInitialized(t *testing.T) {
 	}
 	checkRules(t, []ruleCase{
 		{name: "a startup taint", world: edited(uninitialized, left), want: []string{held},
-			has: details{Reasons: []report.Reason{"StartupTaintsExist"}, Values: []string{"2026-07-14T08:10:00Z 50m", "startup 1:NoSchedule", "Unknown StartupTaintsExist StartupTaint"}, Evidence: []string{"status.conditions[Initialized]"}, Commands: []string{"kubectl taint nodes x agent:NoSchedule-"}}},
+			has:     details{Reasons: []report.Reason{"StartupTaintsExist"}, Values: []string{"2026-07-14T08:10:00Z 50m", "startup 1:NoSchedule", "Unknown StartupTaintsExist StartupTaint"}, Evidence: []string{"status.conditions[Initialized]"}, Commands: []string{"kubectl taint nodes x agent:NoSchedule-"}},
+			wording: bundletest.InSummary},
 		{name: "initialized", world: edited()},
 		{name: "a startup taint that came back later", world: edited(left)},
 		{name: "another effect is another taint", world: edited(uninitialized, left, func(n *corev1.Node, _ *karpenter.NodeClaim) { n.Spec.Taints[0].Effect = corev1.TaintEffectNoExecute }), want: []string{held},
@@ -139,7 +140,7 @@ func TestNodeClaimNotInitialized(t *testing.T) {
 		{name: "not ready", world: edited(uninitialized, notReady), want: []string{held},
 			has: details{Values: []string{"Ready False"}, Commands: []string{"kubectl delete nodeclaims.karpenter.sh x-claim"}}},
 		{name: "not registered", world: edited(uninitialized, func(n *corev1.Node, _ *karpenter.NodeClaim) { delete(n.Labels, karpenter.RegisteredLabel) }), want: []string{held},
-			has: details{Values: []string{"api:nodes/x"}, Evidence: []string{"metadata.labels[karpenter.sh/registered]"}}},
+			has: details{Values: []string{"api:nodes/x"}, Evidence: []string{"metadata.labels[karpenter.sh/registered]"}}, wording: bundletest.InEvidence | bundletest.InSummary},
 		{name: "by what Karpenter says", world: edited(uninitialized), want: []string{held}, has: details{Values: []string{"StartupTaint"}}, wording: bundletest.InSummary},
 		{name: "by nothing that shows", world: edited(silent), want: []string{likely}, wording: bundletest.InSummary},
 		{name: "no node", world: func() *world {
@@ -147,7 +148,7 @@ func TestNodeClaimNotInitialized(t *testing.T) {
 			w.Nodes = []corev1.Node{}
 			return w
 		}(), node: "x-claim", want: []string{"nodeclaim-not-initialized@x-claim proven"},
-			has: details{Reasons: []report.Reason{"NodeNotFound"}, Evidence: []string{"status.nodeName=x"}}},
+			has: details{Reasons: []report.Reason{"NodeNotFound"}, Evidence: []string{"status.nodeName=x"}}, wording: bundletest.InEvidence | bundletest.InSummary},
 		{name: "its node is gone", world: func() *world { w := edited(); w.Nodes = []corev1.Node{}; return w }(), node: "x-claim", want: []string{"nodeclaim-not-initialized@x-claim proven"},
 			has:    details{Reasons: []report.Reason{"NodeDeleted"}, Values: []string{"x-claim", "2026-07-14T08:00:00Z"}, Edits: []string{"NodeClaim x-claim delete"}},
 			hasNot: details{Reasons: []report.Reason{"NodeNotFound"}}, wording: bundletest.InSummary},
@@ -173,7 +174,8 @@ func TestNodePoolNotFound(t *testing.T) {
 	checkRules(t, []ruleCase{
 		{name: "it is there", world: edited()},
 		{name: "deleted", world: poolless(), want: []string{gone},
-			has: details{Reasons: []report.Reason{"NodePoolDeleted"}, Values: []string{"api:nodepools.karpenter.sh"}, Commands: []string{"kubectl delete nodeclaims.karpenter.sh x-claim"}}},
+			has:     details{Reasons: []report.Reason{"NodePoolDeleted"}, Values: []string{"api:nodepools.karpenter.sh"}, Commands: []string{"kubectl delete nodeclaims.karpenter.sh x-claim"}},
+			wording: bundletest.InSummary},
 		{name: "deleted, with all that it owns", world: func() *world {
 			w := poolless()
 			w.Claims[0].OwnerReferences = []metav1.OwnerReference{{APIVersion: "karpenter.sh/v1", Kind: "NodePool", Name: "a", UID: "pool-a"}}
@@ -192,7 +194,7 @@ func TestNodePoolNotFound(t *testing.T) {
 			p.Status.Conditions = []metav1.Condition{{Type: "NodeClassReady", Status: "False", Reason: "NotFound", Message: "no such class"}, {Type: "ValidationSucceeded", Status: "True"}}
 		}).event("Node", "x", "DisruptionBlocked", says, time.Minute), want: []string{likely},
 			has:    details{Reasons: []report.Reason{"InstanceTypesUnavailable"}, Evidence: []string{"status.conditions[NodeClassReady]"}},
-			hasNot: details{Parts: []string{"ValidationSucceeded"}}},
+			hasNot: details{Parts: []string{"ValidationSucceeded"}}, wording: bundletest.InEvidence},
 		{name: "too long ago", world: edited().event("Node", "x", "DisruptionBlocked", says, 5*time.Minute+time.Second)},
 		{name: "another pool's", world: edited().event("Node", "x", "DisruptionBlocked", "NodePool not found (NodePool=ab)", time.Minute)},
 		{name: "it has said something else since", world: edited().event("Node", "x", "DisruptionBlocked", says, 2*time.Minute).event("Node", "x", "DisruptionBlocked", "Node is nominated for a pending pod", time.Minute)},
@@ -220,14 +222,16 @@ func TestNodePoolLimitReached(t *testing.T) {
 	}
 	cases := []ruleCase{
 		{name: "all of it", world: use(map[string]string{"cpu": "8"}, map[string]string{"cpu": "8000m"}), want: []string{reached},
-			has: details{Values: []string{"spec.limits cpu 8 8", "cpu 8 8 0"}, Evidence: []string{"status.resources.cpu", "spec.limits.cpu"}, Edits: []string{"limits.cpu=12"}}},
-		{name: "more than it", world: use(map[string]string{"cpu": "8"}, map[string]string{"cpu": "9"}), want: []string{reached}, has: details{Values: []string{"cpu 9 8", "0"}}},
+			has:     details{Values: []string{"spec.limits cpu 8 8", "cpu 8 8 0"}, Evidence: []string{"status.resources.cpu", "spec.limits.cpu"}, Edits: []string{"limits.cpu=12"}},
+			wording: bundletest.InSummary},
+		{name: "more than it", world: use(map[string]string{"cpu": "8"}, map[string]string{"cpu": "9"}), want: []string{reached}, has: details{Values: []string{"cpu 9 8", "0"}},
+			wording: bundletest.InArithmetic | bundletest.InSummary},
 		{name: "a thousandth less", world: use(map[string]string{"cpu": "8"}, map[string]string{"cpu": "7999m"})},
 		{name: "no limit", world: use(nil, map[string]string{"cpu": "8"})},
 		{name: "one of two", world: use(map[string]string{"cpu": "8", "memory": "32Gi"}, map[string]string{"cpu": "4", "memory": "32Gi"}), want: []string{reached},
 			has: details{Values: []string{"32Gi 32Gi"}}, hasNot: details{Parts: []string{"cpu"}}},
 		{name: "both", world: use(map[string]string{"memory": "32Gi", "cpu": "8"}, map[string]string{"cpu": "8", "memory": "33Gi"}), want: []string{reached},
-			has: details{Values: []string{"cpu 8 8 33Gi 32Gi", "0"}}},
+			has: details{Values: []string{"cpu 8 8 33Gi 32Gi", "0"}}, wording: bundletest.InArithmetic},
 		{name: "a status that does not tell it", world: use(map[string]string{"cpu": "8"}, nil), gap: "status.resources of NodePool a"},
 		{name: "nodes", world: counted("2"), want: []string{reached}, has: details{Values: []string{"2 2"}, Edits: []string{"limits.nodes=3"}}},
 		{name: "one node less", world: counted("3")},
@@ -263,7 +267,7 @@ func TestKarpenterUnsynced(t *testing.T) {
 			c.Name, c.CreationTimestamp = "z-claim", metav1.NewTime(now.Add(-2*time.Hour))
 			w.Claims = append(w.Claims, c)
 			return w
-		}(), want: []string{"karpenter-unsynced@z-claim proven"}, has: details{Values: []string{"y-claim z-claim", "2026-07-14T07:00:00Z"}}},
+		}(), want: []string{"karpenter-unsynced@z-claim proven"}, has: details{Values: []string{"y-claim z-claim", "2026-07-14T07:00:00Z"}}, wording: bundletest.InSummary},
 		{name: "and its metrics", world: func() *world {
 			w := launching(time.Hour)
 			w.files[scaledown.MetricsFile] = "karpenter_cluster_state_synced 0\n"

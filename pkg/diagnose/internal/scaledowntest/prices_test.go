@@ -80,7 +80,7 @@ func TestPriceRules(t *testing.T) {
 		}()},
 		{name: "a candidate since", world: base().event("Node", "x", "Unconsolidatable", noCheaper, 5*time.Minute).event("Node", "x", "ConsolidationCandidate", "Consolidation candidate: delete: [x]", time.Minute)},
 		{name: "too few spot types", world: base().event("Node", "x", "Unconsolidatable", spotFewer+"6", 5*time.Minute), want: []string{"spot-to-spot-barred@x likely"},
-			has: details{Reasons: []report.Reason{"TooFewSpotTypes"}, Values: []string{"6", "15"}}},
+			has: details{Reasons: []report.Reason{"TooFewSpotTypes"}, Values: []string{"6", "15"}}, wording: bundletest.InSummary},
 		{name: "the gate", world: base().event("Node", "x", "Unconsolidatable", spotDisabled, 5*time.Minute), want: []string{"spot-to-spot-barred@x likely"},
 			has: details{Reasons: []report.Reason{"SpotToSpotDisabled"}}},
 		{name: "a dense node of a Balanced pool", world: balanced(30), want: []string{"balanced-score-below@x likely"},

@@ -6,6 +6,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -28,7 +29,7 @@ func TestRefused(t *testing.T) {
 			has: details{Reasons: []report.Reason{"Underutilized"}}, hasNot: details{Evidence: []string{"message"}}},
 		{name: "before it became consolidatable", world: newWorld().pool("a").node("a", "x", quietFor(time.Minute)).event("Node", "x", "DisruptionBlocked", gone, 2*time.Minute), want: []string{likely}},
 		{name: "a pod that would not schedule", world: room().event("NodeClaim", "x-claim", "Unconsolidatable", "Not all pods would schedule, shop/p => exceeds", 4*time.Minute), want: []string{possible},
-			has: details{Reasons: []report.Reason{"Underutilized"}, Values: []string{"2026-07-14T08:56:00Z"}}},
+			has: details{Reasons: []report.Reason{"Underutilized"}, Values: []string{"2026-07-14T08:56:00Z"}}, wording: bundletest.InSummary},
 		{name: "a nomination that is over", world: room().event("Node", "x", "DisruptionBlocked", "Node is nominated for a pending pod", time.Minute), want: []string{likely}},
 		{name: "pods that are gone", world: newWorld().pool("a").node("a", "x", quiet).event("Node", "x", "Unconsolidatable", noCheaper, 4*time.Minute), want: []string{likely}},
 		{name: "pods that are there", world: newWorld().pool("a").node("a", "x", quiet).pod("x", "p").event("Node", "x", "Unconsolidatable", noCheaper, 4*time.Minute), want: []string{"no-cheaper-replacement@x likely"}},

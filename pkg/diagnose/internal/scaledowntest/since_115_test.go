@@ -70,7 +70,8 @@ func TestRepairQueued(t *testing.T) {
 	}
 	cases := []ruleCase{
 		{name: "not ready", world: repaired(ready(10 * time.Minute)), want: []string{likely},
-			has: details{Values: []string{"Ready False 2026-07-14T08:50:00Z", "2026-07-14T09:20:00Z", "10m"}, Arithmetic: []string{"2026-07-14T08:50:00Z + 30m = 2026-07-14T09:20:00Z"}, Evidence: []string{"env.FEATURE_GATES"}}},
+			has:     details{Values: []string{"Ready False 2026-07-14T08:50:00Z", "2026-07-14T09:20:00Z", "10m"}, Arithmetic: []string{"2026-07-14T08:50:00Z + 30m = 2026-07-14T09:20:00Z"}, Evidence: []string{"env.FEATURE_GATES"}},
+			wording: bundletest.InSummary},
 		{name: "for long", world: repaired(ready(40 * time.Minute)), want: []string{likely}, has: details{Values: []string{"2026-07-14T08:50:00Z", "2026-07-14T08:20:00Z"}}},
 		{name: "a dead GPU", world: repaired(unhealthy("AcceleratedHardwareReady", "False", "NvidiaXID79Error", time.Minute)), want: []string{likely},
 			has: details{Values: []string{"2026-07-14T09:09:00Z", "5m"}}},
@@ -95,7 +96,7 @@ func TestRepairQueued(t *testing.T) {
 		{name: "a third of the pool", world: func() *world { w := crowd(1); return w.node("a", "b").node("a", "c").node("a", "d") }(), want: []string{likely},
 			has: details{Reasons: []report.Reason{"TooManyUnhealthy"}, Values: []string{"2 5 1", "api:events/default/x.0"}, Arithmetic: []string{"5 = 1 2"}}},
 		{name: "a static pool without room", world: repaired(ready(time.Hour)).edit(static("1")), want: []string{likely},
-			has: details{Reasons: []report.Reason{"NodeLimitReached"}, Values: []string{"1"}, Edits: []string{"limits.nodes=2"}}},
+			has: details{Reasons: []report.Reason{"NodeLimitReached"}, Values: []string{"1"}, Edits: []string{"limits.nodes=2"}}, wording: bundletest.InSummary},
 		{name: "which lets the node go first", world: edited(ready(time.Hour)).controlled(gates, on+",TerminateFirstRepair=true").edit(static("1")), want: []string{likely},
 			wording: bundletest.InSummary},
 		{name: "a static pool with room", world: repaired(ready(time.Hour)).edit(static("2")), want: []string{likely}, wording: bundletest.InSummary},
@@ -144,9 +145,9 @@ func TestNotInitializedSince115(t *testing.T) {
 	}
 	checkRules(t, []ruleCase{
 		{name: "not registered", version: "1.15.0", node: "x-claim", world: said(edited(fresh, unregistered).controlled("FEATURE_GATES", "NodeRepair=true"), "Node isn't initialized nor registered"),
-			want: []string{"nodeclaim-not-initialized@x proven"}, has: details{Evidence: []string{"message"}, Edits: []string{"NodeClaim x-claim delete"}}},
+			want: []string{"nodeclaim-not-initialized@x proven"}, has: details{Evidence: []string{"message"}, Edits: []string{"NodeClaim x-claim delete"}}, wording: bundletest.InEvidence | bundletest.InSummary},
 		{name: "registered", version: "1.15.0", world: said(edited(fresh, tainted).controlled("FEATURE_GATES", "NodeRepair=true"), "Node isn't initialized"), want: []string{proven},
-			has: details{Reasons: []report.Reason{"StartupTaintsExist"}, Values: []string{"api:events/default/x.0", "agent:NoSchedule"}}},
+			has: details{Reasons: []report.Reason{"StartupTaintsExist"}, Values: []string{"api:events/default/x.0", "agent:NoSchedule"}}, wording: bundletest.InSummary},
 		{name: "without repair", version: "1.15.0", world: edited(fresh, tainted).controlled("FEATURE_GATES", "NodeRepair=false"), want: []string{proven},
 			has: details{Reasons: []report.Reason{"StartupTaintsExist"}}, wording: bundletest.InSummary},
 	}, report.NodeClaimNotInitialized)
@@ -162,12 +163,13 @@ func TestStaticDriftAtLimit(t *testing.T) {
 	const proven = "drift-queued@x proven"
 	checkRules(t, []ruleCase{
 		{name: "full", world: pool("1"), want: []string{proven},
-			has: details{Reasons: []report.Reason{"NodeLimitReached"}, Values: []string{"1"}, Commands: []string{`{"spec":{"limits":{"nodes":"2"}}}`}}},
-		{name: "room", world: pool("2"), want: []string{proven}, has: details{Values: []string{"2026-07-14T08:00:00Z"}}, hasNot: details{Evidence: []string{"spec.limits.nodes"}}},
+			has: details{Reasons: []report.Reason{"NodeLimitReached"}, Values: []string{"1"}, Commands: []string{`{"spec":{"limits":{"nodes":"2"}}}`}}, wording: bundletest.InSummary},
+		{name: "room", world: pool("2"), want: []string{proven}, has: details{Values: []string{"2026-07-14T08:00:00Z"}}, hasNot: details{Evidence: []string{"spec.limits.nodes"}},
+			wording: bundletest.InSummary},
 		{name: "full in 1.15, which says so", version: "1.15.0", world: pool("1").event("Node", "x", "DisruptionBlocked", karpenter.StaticAtLimit, time.Minute), want: []string{proven},
-			has: details{Reasons: []report.Reason{"NodeLimitReached"}, Evidence: []string{"message"}}},
+			has: details{Reasons: []report.Reason{"NodeLimitReached"}, Evidence: []string{"message"}}, wording: bundletest.InEvidence},
 		{name: "the node goes first", version: "1.15.0", world: pool("1").controlled("FEATURE_GATES", "TerminateFirstDrift=true"), want: []string{proven},
-			has: details{Evidence: []string{"spec.limits.nodes"}}, hasNot: details{Reasons: []report.Reason{"NodeLimitReached"}}},
+			has: details{Evidence: []string{"spec.limits.nodes"}}, hasNot: details{Reasons: []report.Reason{"NodeLimitReached"}}, wording: bundletest.InSummary},
 		{name: "1.14 knows no such gate", world: pool("1").controlled("FEATURE_GATES", "TerminateFirstDrift=true"), want: []string{proven},
 			has: details{Reasons: []report.Reason{"NodeLimitReached"}}},
 		{name: "a pool that makes no nodes", version: "1.15.0", world: pool("1").controlled("FEATURE_GATES", "TerminateFirstDrift=true").edit(func(p *karpenter.NodePool) {
@@ -185,9 +187,10 @@ func TestDeletionCostManaged(t *testing.T) {
 	}
 	checkRules(t, []ruleCase{
 		{name: "a wish", version: "1.15.0", world: world("NodeRepair=false"), want: []string{"probably-removable@x possible"},
-			has: details{Reasons: []report.Reason{"Empty"}, Values: []string{"1"}, Evidence: []string{"metadata.annotations[controller.kubernetes.io/pod-deletion-cost]"}}},
+			has:     details{Reasons: []report.Reason{"Empty"}, Values: []string{"1"}, Evidence: []string{"metadata.annotations[controller.kubernetes.io/pod-deletion-cost]"}},
+			wording: bundletest.InSummary},
 		{name: "Karpenter's own", version: "1.15.0", world: world("PodDeletionCostManagement=true"), want: []string{"probably-removable@x possible"},
-			has: details{Reasons: []report.Reason{"Underutilized"}}, hasNot: details{Reasons: []report.Reason{"Empty"}}},
+			has: details{Reasons: []report.Reason{"Underutilized"}}, hasNot: details{Reasons: []report.Reason{"Empty"}}, wording: bundletest.InSummary},
 	}, report.ProbablyRemovable)
 }
 
@@ -198,7 +201,8 @@ func TestDefaultSpread(t *testing.T) {
 	}
 	const config = "podTopologySpread:\n  defaultConstraints:\n  - {maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: DoNotSchedule}\n"
 	checkRules(t, []ruleCase{
-		{name: "set", version: "1.15.0", world: world(config), want: []string{"shrink-blocker-unknown@x possible"}, has: details{Evidence: []string{"env.SCHEDULER_CONFIG"}}},
+		{name: "set", version: "1.15.0", world: world(config), want: []string{"shrink-blocker-unknown@x possible"}, has: details{Evidence: []string{"env.SCHEDULER_CONFIG"}},
+			wording: bundletest.InSummary},
 		{name: "no constraints in it", version: "1.15.0", world: world("podTopologySpread: {}"), want: []string{"probably-removable@x possible"}},
 		{name: "no YAML, with which Karpenter would not start", version: "1.15.0", world: world("{"), want: []string{"probably-removable@x possible"}},
 		{name: "1.14 does not read it", world: world(config), want: []string{"probably-removable@x possible"}},

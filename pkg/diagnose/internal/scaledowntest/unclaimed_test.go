@@ -20,7 +20,7 @@ func TestUnclaimed(t *testing.T) {
 		{name: "NodeClaims that nobody collected", world: claims(nil), want: []string{unknown}, has: details{Evidence: []string{"metadata.labels[karpenter.sh/nodepool]"}},
 			wording: bundletest.InSummary, gap: "cluster/nodeclaims.karpenter.sh.json"},
 		{name: "none has its providerID", world: claims([]karpenter.NodeClaim{}), want: []string{unknown},
-			has: details{Values: []string{"providerID"}, Evidence: []string{"spec.providerID"}}, wording: bundletest.InSummary},
+			has: details{Values: []string{"providerID"}, Evidence: []string{"spec.providerID"}}, wording: bundletest.InEvidence | bundletest.InSummary},
 		{name: "no providerID", world: edited(func(n *corev1.Node, _ *karpenter.NodeClaim) { n.Spec.ProviderID = "" }), want: []string{unknown},
 			has: details{Values: []string{"spec.providerID"}, Evidence: []string{"spec.providerID"}}, wording: bundletest.InEvidence | bundletest.InSummary},
 		{name: "not registered, and no NodeClaim", world: newWorld().pool("a").node("", "x", func(n *corev1.Node, _ *karpenter.NodeClaim) {

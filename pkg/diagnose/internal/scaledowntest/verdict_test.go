@@ -81,7 +81,7 @@ func TestVerdict(t *testing.T) {
 		{name: "a place for its pod", world: room(), want: []string{removable},
 			has: details{Reasons: []report.Reason{"Underutilized"}, Values: []string{"shop/p y", "unlimited Underutilized", "cpu 1 1Gi", "2026-07-14T08:59:30Z"}, Arithmetic: []string{"4 - 3 = 1 1 16Gi - 1Gi = 15Gi 1Gi"}, Evidence: []string{"spec.containers[].resources.requests"}}},
 		{name: "empty", world: empty(Spec(karpenter.Budget{Nodes: "1"})), want: []string{removable},
-			has: details{Reasons: []report.Reason{"Empty"}, Values: []string{"1 Empty"}, Evidence: []string{"spec.disruption.budgets[0].nodes"}}},
+			has: details{Reasons: []report.Reason{"Empty"}, Values: []string{"1 Empty"}, Evidence: []string{"spec.disruption.budgets[0].nodes"}}, wording: bundletest.InSummary},
 		{name: "empty but for what no room is looked for", world: empty().pod("x", "p", func(p *corev1.Pod) {
 			p.Annotations = map[string]string{corev1.PodDeletionCost: "-134217728"}
 		}), want: []string{removable},
@@ -177,7 +177,7 @@ func TestVerdict(t *testing.T) {
 		}), want: []string{removable}},
 
 		{name: "no place on the only other node", world: altered(room(), func(w *world) { cpus("3500m")(&w.Pods[1]) }), want: []string{cannot},
-			has: details{Values: []string{"shop/p 1 cpu 1 500m", "4 3500m"}, Arithmetic: []string{"= 500m < 1"}}},
+			has: details{Values: []string{"shop/p 1 cpu 1 500m", "4 3500m"}, Arithmetic: []string{"= 500m < 1"}}, wording: bundletest.InSummary},
 		{name: "no place, and an old event", world: altered(room(), func(w *world) { cpus("3500m")(&w.Pods[1]) }).event("Node", "x", "Unconsolidatable", noCheaper, time.Hour), want: []string{cannot},
 			has: details{Values: []string{"1h"}}},
 		{name: "a spread", world: altered(room(), func(w *world) {
@@ -194,7 +194,7 @@ func TestVerdict(t *testing.T) {
 		{name: "pods that were not read, and 0 for one reason", world: altered(room(Spec(karpenter.Budget{Nodes: "0", Reasons: []karpenter.Reason{karpenter.Empty}})), func(w *world) { w.Pods = nil }), want: []string{unknown}},
 		{name: "budgets of pods that were not read", world: altered(room(), func(w *world) { w.PDBs = nil }), want: []string{unknown}, wording: bundletest.InSummary},
 		{name: "pools that were not read", world: altered(room(), func(w *world) { w.Pools = nil }), want: []string{unknown},
-			has: details{Values: []string{"consolidateAfter", "consolidationPolicy"}}},
+			has: details{Values: []string{"consolidateAfter", "consolidationPolicy"}}, wording: bundletest.InSummary},
 		{name: "nodes that were read in part", world: altered(empty(Spec(karpenter.Budget{Nodes: "50%"})), func(w *world) {
 			w.files["gaps.json"] = `[{"path":"cluster/nodes.json","reason":"Refused"}]`
 		}), want: []string{unknown}, has: details{Values: []string{"Empty"}}},
@@ -202,12 +202,12 @@ func TestVerdict(t *testing.T) {
 			w.files["gaps.json"] = `[{"path":"cluster/nodes.json","reason":"Refused"}]`
 		}), want: []string{removable}},
 		{name: "a policy to come", world: room(byPolicy("WhenIdle")), want: []string{unknown}, has: details{Values: []string{"consolidationPolicy WhenIdle"}}},
-		{name: "Balanced without a price", world: room(byPolicy(karpenter.Balanced)), want: []string{unknown}, has: details{Values: []string{"Balanced"}}},
+		{name: "Balanced without a price", world: room(byPolicy(karpenter.Balanced)), want: []string{unknown}, has: details{Values: []string{"Balanced"}}, wording: bundletest.InSummary},
 		{name: "a type that is not offered", world: altered(room(), func(w *world) {
 			w.files[scaledown.MetricsFile] = "karpenter_cloudprovider_instance_type_offering_price_estimate{instance_type=\"c-1x\",capacity_type=\"on-demand\",zone=\"zone-a\"} 0.1\n"
 		}), want: []string{unknown}, has: details{Values: []string{"m-4x"}}},
 		{name: "room only on a node that goes first", world: altered(room().node("a", "e", minute), func(w *world) { cpus("3500m")(&w.Pods[1]) }), want: []string{"probably-removable@x possible"},
-			has: details{Reasons: []report.Reason{"NeedsEmptyNode"}, Values: []string{"e", "shop/p"}}},
+			has: details{Reasons: []report.Reason{"NeedsEmptyNode"}, Values: []string{"e", "shop/p"}}, wording: bundletest.InSummary},
 		{name: "and on one that stays empty", world: altered(room(Spec(karpenter.Budget{Nodes: "0", Reasons: []karpenter.Reason{karpenter.Empty}})).node("a", "e", minute), func(w *world) { cpus("3500m")(&w.Pods[1]) }), want: []string{removable},
 			has: details{Reasons: []report.Reason{"Underutilized"}, Values: []string{"shop/p e"}}},
 		{name: "no clock", world: altered(room(), func(w *world) {
@@ -215,7 +215,8 @@ func TestVerdict(t *testing.T) {
 		}), want: []string{unknown}, has: details{Values: []string{"Initialized"}}},
 
 		{name: "became consolidatable too late", world: late(), want: []string{due},
-			has: details{Values: []string{"2026-07-14T08:59:00Z", "z", "2026-07-14T09:02:00Z 5m", "2026-07-14T08:57:30Z", "shop/p y"}, Arithmetic: []string{"2026-07-14T08:57:00Z + 5m = 2026-07-14T09:02:00Z 10s"}}},
+			has:     details{Values: []string{"2026-07-14T08:59:00Z", "z", "2026-07-14T09:02:00Z 5m", "2026-07-14T08:57:30Z", "shop/p y"}, Arithmetic: []string{"2026-07-14T08:57:00Z + 5m = 2026-07-14T09:02:00Z 10s"}},
+			wording: bundletest.InSummary},
 		{name: "a round later", world: late(), at: now.Add(2*time.Minute + 11*time.Second), want: []string{removable}},
 		{name: "a change since", world: late().pod("z", "s", cpus("100m"), func(p *corev1.Pod) {
 			p.Status.Conditions[1].LastTransitionTime = metav1.NewTime(now.Add(-30 * time.Second))
@@ -235,10 +236,10 @@ func TestVerdict(t *testing.T) {
 		{name: "emptiness has its own rounds", world: altered(late(), func(w *world) { w.Pods = w.Pods[1:] }), want: []string{removable}},
 
 		{name: "destinations inside their own clock", world: altered(room(), func(w *world) { quietFor(20*time.Second)(nil, &w.Claims[1]) }), want: []string{destination},
-			has: details{Values: []string{"1", "y 2026-07-14T09:00:10Z", "10s"}, Edits: []string{"disruption.consolidateAfter=20s"}}},
+			has: details{Values: []string{"1", "y 2026-07-14T09:00:10Z", "10s"}, Edits: []string{"disruption.consolidateAfter=20s"}}, wording: bundletest.InSummary},
 		{name: "of two pools", world: altered(newWorld().pool("a").pool("b").node("a", "x", minute).node("a", "y", quietFor(20*time.Second)).node("b", "z", quietFor(20*time.Second)).
 			pod("x", "p", cpus("2")).pod("x", "q", cpus("2")).pod("y", "r", cpus("2")).pod("z", "s", cpus("2")), func(*world) {}), want: []string{destination},
-			has: details{Values: []string{"2", "y 2026-07-14T09:00:10Z z"}}, hasNot: details{Commands: []string{"patch"}}},
+			has: details{Values: []string{"2", "y 2026-07-14T09:00:10Z z"}}, hasNot: details{Commands: []string{"patch"}}, wording: bundletest.InSummary},
 		{name: "quiet for no time", world: altered(room(), func(w *world) { quietFor(0)(nil, &w.Claims[1]) }), want: []string{destination}, hasNot: details{Commands: []string{"patch"}}},
 		{name: "of one pool, the shorter", world: newWorld().pool("a").node("a", "x", minute).node("a", "y", quietFor(20*time.Second)).node("a", "z", quietFor(15*time.Second)).
 			pod("x", "p", cpus("2")).pod("x", "q", cpus("2")).pod("y", "r", cpus("2")).pod("z", "s", cpus("2")), want: []string{destination},

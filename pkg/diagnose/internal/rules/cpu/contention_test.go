@@ -237,7 +237,7 @@ func contentionFamily() bundletest.Family {
 				return strings.Contains(file, "/sys/fs/cgroup/") && !strings.Contains(file, b.Dir("app")) && path.Base(file) != "cpu.weight"
 			})
 		}, Want: []string{weight + "likely", crowded + "likely"}, CauseConfidence: report.Possible, Edits: []string{"requests.cpu=1500m"},
-			Has: details{Arithmetic: []string{"1 / 1 + 5 + 8 + 8 = 4.5%"}}},
+			Has: details{Arithmetic: []string{"1 / 1 + 5 + 8 + 8 = 4.5%"}}, Wording: bundletest.InSummary},
 		{Name: "its own weight was not read", On: starvedPod, Edit: func(b *bundletest.Bundle) {
 			idle(b, 0)
 			b.Drop(bundletest.QosGroup, "cpu.weight")
@@ -272,12 +272,12 @@ func contentionFamily() bundletest.Family {
 			b.Config(map[string]any{"cpuManagerPolicy": "none"})
 			b.ForgetKnown(b.Root("var/lib/kubelet/cpu_manager_state"))
 		}, Want: []string{weight + "proven"}, CauseConfidence: report.Proven, Edits: []string{"requests.cpu=1500m"},
-			Has: details{Values: []string{"8"}, Evidence: []string{"cpu0-7"}}},
+			Has: details{Values: []string{"8"}, Evidence: []string{"cpu0-7"}}, Wording: bundletest.InArithmetic},
 
 		{Name: "one reading, long pressure", On: starvedPod, Edit: func(b *bundletest.Bundle) {
 			b.Put("app", "cpu.pressure", "some avg10=70.00 avg60=65.00 avg300=60.00 total=100\nfull avg10=0.00 avg60=0.00 avg300=0.00 total=0")
 			b.OneReading()
-		}, Want: []string{weight + "likely"}, CauseConfidence: report.Possible, Has: details{Values: []string{"60%"}}},
+		}, Want: []string{weight + "likely"}, CauseConfidence: report.Possible, Has: details{Values: []string{"60%"}}, Wording: bundletest.InSummary},
 		{Name: "one reading, a short peak", On: starvedPod, Edit: func(b *bundletest.Bundle) {
 			b.Put("app", "cpu.pressure", "some avg10=70.00 avg60=65.00 avg300=6.00 total=100\nfull avg10=0.00 avg60=0.00 avg300=0.00 total=0")
 			b.OneReading()
@@ -329,7 +329,7 @@ func contentionFamily() bundletest.Family {
 			Has: details{Values: []string{"4430m"}}},
 		{Name: "a pod-level request beyond the pool", On: starvedPod, Node: true, Edit: func(b *bundletest.Bundle) {
 			other(b, "nolimit").Spec.Resources = &corev1.ResourceRequirements{Requests: bundletest.Amounts("cpu", "3")}
-		}, Want: []string{"cpu-shared-pool-crowded@ proven"}, Has: details{Values: []string{"3", "3430m"}, Evidence: []string{"resources.requests.cpu"}}},
+		}, Want: []string{"cpu-shared-pool-crowded@ proven"}, Has: details{Values: []string{"3", "3430m"}, Evidence: []string{"resources.requests.cpu"}}, Wording: bundletest.InEvidence},
 		{Name: "requests within the pool: the node", On: starvedPod, Node: true, Want: nil},
 		{Name: "requests of refused and finished pods do not count", On: starvedPod, Node: true, Edit: func(b *bundletest.Bundle) {
 			other(b, "four").Spec.Containers[0].Resources.Requests = bundletest.Amounts("cpu", "64")

@@ -94,7 +94,7 @@ func initFamily() bundletest.Family {
 		{Name: "throttled still", On: bundletest.ThrottledPod, Edit: young(time.Minute, spent, busy), Want: nil},
 
 		{Name: "an init container that spent the pod's quota", On: bundletest.SidecarPod, Edit: gone, Want: []string{"cpu-init-throttled@setup proven"},
-			Has: details{Evidence: []string{"status.initContainerStatuses[setup].state.terminated"}}},
+			Has: details{Evidence: []string{"status.initContainerStatuses[setup].state.terminated"}}, Wording: bundletest.InSummary},
 		{Name: "init container and sandbox shared it", On: bundletest.SidecarPod, Want: []string{idle, "cpu-throttle-history-only@proxy likely"}},
 		{Name: "the containers that stand may have spent it", On: bundletest.SidecarPod, Edit: func(b *bundletest.Bundle) {
 			gone(b)
@@ -141,7 +141,7 @@ func kernelFamily() bundletest.Family {
 		{Name: "5.4.0-1103-aws", On: bundletest.ThrottledPod, Edit: on("5.4.0-1103-aws", half), Want: []string{burst + "proven"}},
 		{Name: "6.12", On: bundletest.ThrottledPod, Edit: on("6.12.95+deb12-amd64", half), Want: []string{burst + "proven"}},
 		{Name: "a distribution's 4.18", On: bundletest.ThrottledPod, Edit: on("4.18.0-305.el8.x86_64", half), Want: []string{bug + "possible", burst + "likely"},
-			Has: details{Edits: []string{"limits.cpu=4"}}},
+			Has: details{Edits: []string{"limits.cpu=4"}}, Wording: bundletest.InSummary},
 		{Name: "4.18.20, 87% of the quota used", On: bundletest.ThrottledPod, Edit: on("4.18.20", most), Want: []string{burst + "proven"}},
 		{Name: "4.18.20, all of the quota used", On: bundletest.ThrottledPod, Edit: on("4.18.20", busy), Want: []string{quota + "proven"}},
 		{Name: "4.18.20, every period cut short with half of the quota used", On: bundletest.ThrottledPod, Edit: on("4.18.20", bundletest.Counts(300, 300, 8_400_000, 750_000)), Want: []string{bug + "likely", quota + "likely"}},
@@ -182,16 +182,18 @@ func adviceFamily() bundletest.Family {
 		// (5000 µs that ran + 70 ms that stood still) / 100 ms
 		{Name: "below the quota", On: bundletest.ThrottledPod, Edit: half, Want: []string{burst},
 			Reason: "OccasionalThrottling", CauseConfidence: report.Proven, Edits: []string{"limits.cpu=1"},
-			Has: details{Values: []string{"1"}, Arithmetic: []string{"5000 + 70 / 100000 = 750m"}}},
+			Has: details{Values: []string{"1"}, Arithmetic: []string{"5000 + 70 / 100000 = 750m"}}, Wording: bundletest.InRemedies},
 		{Name: "at the quota", On: bundletest.ThrottledPod, Want: []string{quota}, Reason: "SustainedThrottling", CauseConfidence: report.Proven, Edits: []string{"limits.cpu=2"},
 			Has: details{Values: []string{"SteadyDemand"}}},
 		{Name: "three CPUs stand still", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {
 			stalls(bundletest.Counts(300, 100, 29_500_000, 750_000))(b)
-		}, Want: []string{burst}, Reason: "OccasionalThrottling", CauseConfidence: report.Proven, Edits: []string{"limits.cpu=3"}, Has: details{Values: []string{"3"}}},
+		}, Want: []string{burst}, Reason: "OccasionalThrottling", CauseConfidence: report.Proven, Edits: []string{"limits.cpu=3"}, Has: details{Values: []string{"3"}},
+			Wording: bundletest.InFigures},
 		{Name: "three CPUs stand still, two threads", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {
 			stalls(bundletest.Counts(300, 100, 29_500_000, 750_000))(b)
 			b.Put("app", "pids.current", "2")
-		}, Want: []string{burst}, Reason: "OccasionalThrottling", CauseConfidence: report.Proven, Edits: []string{"limits.cpu=2"}, Has: details{Values: []string{"2", "33.3%"}}},
+		}, Want: []string{burst}, Reason: "OccasionalThrottling", CauseConfidence: report.Proven, Edits: []string{"limits.cpu=2"}, Has: details{Values: []string{"2", "33.3%"}},
+			Wording: bundletest.InArithmetic | bundletest.InRemedies},
 		{Name: "one thread", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {
 			half(b)
 			b.Put("app", "pids.current", "1")
@@ -203,13 +205,15 @@ func adviceFamily() bundletest.Family {
 				b.Put(who, "cpu.max", "150000 100000")
 			}
 			stalls(bundletest.Counts(300, 120, 6_000_000, 22_500_000))(b)
-		}, Want: []string{burst}, Reason: "OccasionalThrottling", CauseConfidence: report.Proven, Edits: []string{"limits.cpu=2"}, Has: details{Values: []string{"1", "2", "120"}}},
+		}, Want: []string{burst}, Reason: "OccasionalThrottling", CauseConfidence: report.Proven, Edits: []string{"limits.cpu=2"}, Has: details{Values: []string{"1", "2", "120"}},
+			Wording: bundletest.InRemedies},
 		{Name: "both meters of one limit", On: bundletest.ThrottledPod, Want: []string{quota}, Reason: "SustainedThrottling", CauseConfidence: report.Proven,
-			Edits: []string{"limits.cpu=2"}, Has: details{Values: []string{"300 300 104.72", "305 305 67.78"}}},
+			Edits: []string{"limits.cpu=2"}, Has: details{Values: []string{"300 300 104.72", "305 305 67.78"}}, Wording: bundletest.InArithmetic},
 		{Name: "the pod's meter stands still", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) { b.CPU(bundletest.PodGroup, young, bundletest.CPUCounts{}) }, Want: []string{quota},
 			Reason: "SustainedThrottling", CauseConfidence: report.Proven, Edits: []string{"limits.cpu=2"}, Wording: bundletest.InArithmetic},
 		{Name: "what waiting counts", On: bundletest.ThrottledPod, Want: []string{quota}, Reason: "SustainedThrottling", CauseConfidence: report.Proven,
-			Edits: []string{"limits.cpu=2"}, Has: details{Values: []string{"22.45"}, Parts: []string{"cpu.stat.local"}, Evidence: []string{"throttled_usec=5446134278", "some total=2923468018", "full total=2902975387"}}},
+			Edits: []string{"limits.cpu=2"}, Has: details{Values: []string{"22.45"}, Parts: []string{"cpu.stat.local"}, Evidence: []string{"throttled_usec=5446134278", "some total=2923468018", "full total=2902975387"}},
+			Wording: bundletest.InArithmetic | bundletest.InEvidence},
 		{Name: "no PSI", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) { b.Drop("app", "cpu.pressure") }, Want: []string{quota}, Reason: "SustainedThrottling",
 			CauseConfidence: report.Proven, Edits: []string{"limits.cpu=2"}, Has: details{Values: []string{"98.75"}}, Wording: bundletest.InArithmetic},
 		{Name: "stranded slices", On: bundletest.ThrottledPod, Edit: both(young, bundletest.Counts(300, 120, 8_400_000, 900_000)), Want: []string{burst},
@@ -227,7 +231,7 @@ func adviceFamily() bundletest.Family {
 			both(young, bundletest.Counts(15_000, 15_000, 15_000_000, 15_000_000))(b)
 			b.KernelLog("[   12.500000] cfs_period_timer[cpu3]: period too short, scaling up (new cfs_period_us = 2000, cfs_quota_us = 1000)\n")
 		}, Want: []string{quota}, Reason: "SustainedThrottling", CauseConfidence: report.Proven, Edits: []string{"limits.cpu=2"},
-			Has: details{Values: []string{"cfs_period_us 2000"}}},
+			Has: details{Values: []string{"cfs_period_us 2000"}}, Wording: bundletest.InEvidence},
 		{Name: "the kernel has scaled another period", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {
 			for _, who := range []string{"app", bundletest.PodGroup} {
 				b.Put(who, "cpu.max", "1000 2000")
@@ -249,12 +253,13 @@ func adviceFamily() bundletest.Family {
 			b.Processes("app", bundletest.Process{Name: "server", Go: true, Threads: make([][2]time.Duration, 8)})
 			b.Container("app").Env = []corev1.EnvVar{{Name: "GOMAXPROCS", Value: "3"}, {Name: "SECRET", Value: "hidden"}}
 		}, Want: []string{burst}, Reason: "OccasionalThrottling", CauseConfidence: report.Proven, Edits: []string{"limits.cpu=1"},
-			Has: details{Values: []string{"GOMAXPROCS 1", "spec.containers[app].env[GOMAXPROCS]", "GOMAXPROCS 3"}}, HasNot: details{Parts: []string{"hidden"}}},
+			Has: details{Values: []string{"GOMAXPROCS 1", "spec.containers[app].env[GOMAXPROCS]", "GOMAXPROCS 3"}}, HasNot: details{Parts: []string{"hidden"}},
+			Wording: bundletest.InArithmetic},
 		{Name: "an option in JAVA_TOOL_OPTIONS", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {
 			process("java")(b)
 			b.Container("app").Env = []corev1.EnvVar{{Name: "JAVA_TOOL_OPTIONS", Value: "-Dpassword=hidden -XX:ActiveProcessorCount=16"}}
 		}, Want: []string{burst}, Reason: "OccasionalThrottling", CauseConfidence: report.Proven, Edits: []string{"limits.cpu=1"},
-			Has: details{Values: []string{"-XX:ActiveProcessorCount 16"}}, HasNot: details{Parts: []string{"hidden"}}},
+			Has: details{Values: []string{"-XX:ActiveProcessorCount 16"}}, HasNot: details{Parts: []string{"hidden"}}, Wording: bundletest.InRemedies},
 		{Name: "GOMAXPROCS from the limit", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {
 			half(b)
 			b.Container("app").Env = []corev1.EnvVar{{Name: "GOMAXPROCS", ValueFrom: &corev1.EnvVarSource{ResourceFieldRef: &corev1.ResourceFieldSelector{Resource: "limits.cpu"}}}}

@@ -102,7 +102,7 @@ func cpuFilesFamily() bundletest.Family {
 		{Name: "exclusive CPUs, the checkpoint not collected", On: bundletest.ExclusivePod, Edit: func(b *bundletest.Bundle) { b.Forget(b.Root("var/lib/kubelet/cpu_manager_state")) }, Loose: true, Not: []string{app, pod}},
 		{Name: "the weight of the linear formula", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) { b.Put("app", "cpu.weight", "1") }, Want: nil},
 		{Name: "the weight of neither formula", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) { b.Put("app", "cpu.weight", "7") }, Want: []string{app},
-			Has: details{Values: []string{"4", "1"}}},
+			Has: details{Values: []string{"4", "1"}}, Wording: bundletest.InSummary},
 		{Name: "the quadratic weight on the pod's group", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) { b.Put(bundletest.PodGroup, "cpu.weight", "4") }, Want: []string{pod}},
 		{Name: "text of no meaning", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {
 			b.Put("app", "cpu.max", "5000")

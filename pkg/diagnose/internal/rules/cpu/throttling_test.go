@@ -160,7 +160,7 @@ func throttlingFamily() bundletest.Family {
 			b.Inherits("app", 20_000_000)
 			b.Inherits("proxy", 0)
 		}, Want: []string{parent}, Edits: []string{"limits.cpu=1", "requests.cpu=1"},
-			Has: details{Values: []string{"280 300 93.3%", "0"}, Evidence: []string{"usage_usec=3020893"}}},
+			Has: details{Values: []string{"280 300 93.3%", "0"}, Evidence: []string{"usage_usec=3020893"}}, Wording: bundletest.InEvidence},
 		{Name: "the sidecar waits too", On: bundletest.SidecarPod, Edit: func(b *bundletest.Bundle) {
 			b.CPU("app", young, bundletest.Counts(300, 0, 0, 8_000_000))
 			b.CPU("proxy", young, bundletest.Counts(300, 0, 0, 2_900_000))

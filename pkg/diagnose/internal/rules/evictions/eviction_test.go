@@ -132,14 +132,14 @@ func evictionsFamily() bundletest.Family {
 		report.EvictedNodePressure, report.EvictedLocalStorage, report.EvictionUnfinished, report.EvictionNext, report.DiskExhausted, report.PIDsLimitReached, report.VolumeFull, report.NodeMemoryShort,
 	}, Cases: []bundletest.RuleCase{
 		{Name: "evicted for memory", On: bundletest.OOMPod, Edit: bundletest.WithStatus(bundletest.LowOnMemory), Want: []string{pressure},
-			Reason: "Evicted", Has: details{Values: []string{"93Mi 100Mi"}, Evidence: []string{"evictionHard[memory.available]=100Mi"}}},
+			Reason: "Evicted", Has: details{Values: []string{"93Mi 100Mi"}, Evidence: []string{"evictionHard[memory.available]=100Mi"}}, Wording: bundletest.InEvidence},
 		{Name: "evicted for memory, with who used how much", On: bundletest.OOMPod, Edit: bundletest.InOrder(
 			bundletest.WithStatus(bundletest.LowOnMemory+"Container app was using 500Mi, request is 100Mi, has larger consumption of memory. "),
 			bundletest.WithTry(bundletest.LowOnMemory, time.Minute, "starved_resource", "memory", "offending_containers", "app", "offending_containers_usage", "500Mi")),
 			Want: []string{pressure}, Reason: "Evicted", Edits: []string{"requests.memory=128Mi"},
-			Has: details{Values: []string{"2026-11-30T07:06:47Z", "500Mi 100Mi", "metadata.annotations[offending_containers_usage]"}}},
+			Has: details{Values: []string{"2026-11-30T07:06:47Z", "500Mi 100Mi", "metadata.annotations[offending_containers_usage]"}}, Wording: bundletest.InSummary},
 		{Name: "evicted for memory of several containers, others filled the node", On: bundletest.OOMPod, Edit: bundletest.WithStatus(bundletest.LowOnMemory + "Container app was using 50Mi, request is 0, has larger consumption of memory. Container side was using 30Mi, request is 0, has larger consumption of memory. "),
-			Want: []string{pressure}, Reason: "Evicted", Edits: []string{"requests.memory=80Mi"}, Has: details{Values: []string{"requests.memory"}}},
+			Want: []string{pressure}, Reason: "Evicted", Edits: []string{"requests.memory=80Mi"}, Has: details{Values: []string{"requests.memory"}}, Wording: bundletest.InFigures},
 		{Name: "evicted for memory that is page cache", On: bundletest.OOMPod, Edit: bundletest.InOrder(withNodeMemory(6<<30, 1<<30, 1<<20), bundletest.WithStatus(bundletest.LowOnMemory)), Want: []string{pressure},
 			Reason: "Evicted", Has: details{Commands: []string{"vm.drop_caches=3"}}},
 		{Name: "evicted for memory, without statistics", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.WithStatus(bundletest.LowOnMemory), bundletest.WithTry(bundletest.LowOnMemory, time.Minute)),
@@ -162,22 +162,22 @@ func evictionsFamily() bundletest.Family {
 			Has: details{Values: []string{"1Gi 0"}, Evidence: []string{"evictionHard[nodefs.available]=1%"}}},
 		{Name: "evicted for disk that others filled", On: bundletest.OOMPod, Edit: bundletest.WithStatus("The node was low on resource: ephemeral-storage. Threshold quantity: 2146223340, available: 1883424Ki. Container app was using 52676Ki, request is 10Mi, has larger consumption of ephemeral-storage. "),
 			Want: []string{pressure}, Reason: "Evicted", Has: details{Values: []string{"1883424Ki"}, Commands: []string{"du -xkd"}},
-			HasNot: details{Edits: []string{"requests.memory=128Mi"}}},
+			HasNot: details{Edits: []string{"requests.memory=128Mi"}}, Wording: bundletest.InFigures},
 		{Name: "evicted for inodes", On: bundletest.OOMPod, Edit: bundletest.WithStatus("The node was low on resource: inodes. "), Want: []string{pressure}, Reason: "Evicted",
 			Has: details{Values: []string{"inodes"}}},
 		{Name: "refused for a condition", On: bundletest.Recorded("smt2-k612/bundle", "shop", "reject-smt"), Edit: bundletest.WithStatus("Pod was rejected: The node had condition: [MemoryPressure DiskPressure]. "),
-			Want: []string{pressure}, Reason: "Evicted", Has: details{Values: []string{"MemoryPressure DiskPressure"}}},
+			Want: []string{pressure}, Reason: "Evicted", Has: details{Values: []string{"MemoryPressure DiskPressure"}}, Wording: bundletest.InSummary},
 		{Name: "evicted for a reason of its own", On: bundletest.OOMPod, Edit: bundletest.WithStatus("somebody said so\x1b[2J"), Want: []string{"evicted-node-pressure@ likely"}},
 		{Name: "failed for another reason", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.WithStatus(bundletest.LowOnMemory), func(b *bundletest.Bundle) { b.Pod().Status.Reason = "Terminated" }), Want: none},
 
 		{Name: "an emptyDir volume over its limit", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.WithStatus(`Usage of EmptyDir volume "scratch" exceeds the limit "1Gi". `), withVolume("scratch", "1Gi")),
 			Want: []string{local}, Reason: "EmptyDirSizeLimit", Edits: []string{"emptyDir.sizeLimit=2Gi"},
-			Has: details{Values: []string{"scratch sizeLimit 1Gi"}, Evidence: []string{"spec.volumes[1].emptyDir.sizeLimit=1Gi"}}},
+			Has: details{Values: []string{"scratch sizeLimit 1Gi"}, Evidence: []string{"spec.volumes[1].emptyDir.sizeLimit=1Gi"}}, Wording: bundletest.InEvidence},
 		{Name: "an emptyDir volume that the spec no longer has", On: bundletest.OOMPod, Edit: bundletest.WithStatus(`Usage of EmptyDir volume "scratch" exceeds the limit "1Gi". `), Want: []string{local}},
 		{Name: "a container over its limit", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.WithStatus(`Container app exceeded its local ephemeral storage limit "2Gi". `), func(b *bundletest.Bundle) {
 			b.Container("app").Resources.Limits["ephemeral-storage"] = bundletest.Amounts("x", "2Gi")["x"]
 		}), Want: []string{"evicted-local-storage@app proven"}, Reason: "EphemeralStorageLimit", Edits: []string{"limits.ephemeral-storage=4Gi"},
-			Has: details{Values: []string{"limits.ephemeral-storage 2Gi"}}},
+			Has: details{Values: []string{"limits.ephemeral-storage 2Gi"}}, Wording: bundletest.InSummary},
 		{Name: "the pod over the sum of its limits", On: bundletest.PodLimitPod, Edit: bundletest.InOrder(bundletest.WithStatus("Pod ephemeral local storage usage exceeds the total limit of containers 3Gi. "), func(b *bundletest.Bundle) {
 			b.Container("a").Resources.Limits = bundletest.Amounts("ephemeral-storage", "1Gi")
 			b.Container("b").Resources.Limits = bundletest.Amounts("ephemeral-storage", "2Gi")
@@ -190,7 +190,8 @@ func evictionsFamily() bundletest.Family {
 		{Name: "an attempt that got nowhere", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.WithTry(bundletest.LowOnMemory, 5*time.Minute), func(b *bundletest.Bundle) {
 			b.Event("ExceededGracePeriod", "", "Container runtime did not kill the pod within specified grace period.", bundletest.Captured.Add(-5*time.Minute+10*time.Second))
 		}), Want: []string{unfinished},
-			Has: details{Values: []string{"5m0s", "starved_resource"}, Evidence: []string{"ExceededGracePeriod"}, Cautions: []report.CautionKind{report.CautionSideEffect}}},
+			Has:     details{Values: []string{"5m0s", "starved_resource"}, Evidence: []string{"ExceededGracePeriod"}, Cautions: []report.CautionKind{report.CautionSideEffect}},
+			Wording: bundletest.InRemedies},
 		{Name: "an attempt that got nowhere, no other event", On: bundletest.OOMPod, Edit: bundletest.WithTry(bundletest.LowOnMemory, 5*time.Minute), Want: []string{unfinished},
 			HasNot: details{Values: []string{"ExceededGracePeriod"}}},
 		{Name: "an attempt on a node that is not Ready", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.WithTry(bundletest.LowOnMemory, 5*time.Minute), func(b *bundletest.Bundle) {
@@ -205,19 +206,19 @@ func evictionsFamily() bundletest.Family {
 			e.FirstTimestamp, e.LastTimestamp = metav1.Time{}, metav1.Time{}
 		}), Want: []string{unfinished}, HasNot: details{Parts: []string{"0001"}}},
 		{Name: "an attempt under way", On: bundletest.OOMPod, Edit: bundletest.WithTry(bundletest.LowOnMemory, 20*time.Second), Want: []string{"eviction-unfinished@ likely"},
-			Has: details{Values: []string{"2026-11-30T07:07:27Z"}}},
+			Has: details{Values: []string{"2026-11-30T07:07:27Z"}}, Wording: bundletest.InSummary},
 		{Name: "an attempt under way for too long", On: bundletest.OOMPod, Edit: bundletest.WithTry(bundletest.LowOnMemory, 31*time.Second), Want: []string{unfinished}},
 		{Name: "an attempt for a volume", On: bundletest.OOMPod, Edit: bundletest.WithTry(`Usage of EmptyDir volume "scratch" exceeds the limit "1Gi". `, 5*time.Minute), Want: []string{unfinished},
 			Has: details{Values: []string{"sizeLimit 1Gi"}}},
 		{Name: "an attempt, and the container started again since", On: bundletest.ExclusivePod, Edit: bundletest.InOrder(bundletest.WithTry(bundletest.LowOnMemory, 5*time.Minute), func(b *bundletest.Bundle) {
 			b.Status("app").State.Running.StartedAt = metav1.NewTime(bundletest.Captured.Add(-time.Minute))
-		}), Want: []string{unfinished}, Has: details{Evidence: []string{"status.containerStatuses[app].state.running.startedAt=2026-11-30T07:06:47Z"}}},
+		}), Want: []string{unfinished}, Has: details{Evidence: []string{"status.containerStatuses[app].state.running.startedAt=2026-11-30T07:06:47Z"}}, Wording: bundletest.InEvidence},
 		{Name: "a grace period exceeded before", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.WithTry(bundletest.LowOnMemory, 5*time.Minute), func(b *bundletest.Bundle) {
 			b.Event("ExceededGracePeriod", "", "Container runtime did not kill the pod within specified grace period.", bundletest.Captured.Add(-time.Hour))
 		}), Want: []string{unfinished}, HasNot: details{Values: []string{"ExceededGracePeriod"}}},
 		{Name: "an attempt on an earlier pod of the name", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.WithTry(bundletest.LowOnMemory, 5*time.Minute), func(b *bundletest.Bundle) {
 			b.Events[len(b.Events)-1].InvolvedObject.UID = "other"
-		}), Want: []string{"evicted-node-pressure@ likely"}, Has: details{Severities: []report.Severity{report.Info}, Evidence: []string{"Evicted"}}},
+		}), Want: []string{"evicted-node-pressure@ likely"}, Has: details{Severities: []report.Severity{report.Info}, Evidence: []string{"Evicted"}}, Wording: bundletest.InEvidence},
 		{Name: "somebody else's event Evicted", On: bundletest.OOMPod, Edit: bundletest.WithTry("Evicted pod: Underutilized", 5*time.Minute), Want: none},
 		{Name: "an attempt on a pod that has ended otherwise", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.WithTry(bundletest.LowOnMemory, 5*time.Minute), func(b *bundletest.Bundle) { b.Pod().Status.Phase = corev1.PodSucceeded }), Want: none},
 		{Name: "an attempt, and then a shutdown of the node", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.WithTry(bundletest.LowOnMemory, 30*time.Minute), func(b *bundletest.Bundle) {
@@ -229,12 +230,13 @@ func evictionsFamily() bundletest.Family {
 		}, Want: none},
 		{Name: "on the node's report: evicted and attempted", On: bundletest.OOMPod, Node: true, Edit: bundletest.InOrder(bundletest.WithOther("gone", 0, "1"), bundletest.WithTry(bundletest.LowOnMemory, 5*time.Minute), func(b *bundletest.Bundle) {
 			b.Pods[1].Status = corev1.PodStatus{Phase: corev1.PodFailed, Reason: "Evicted", Message: bundletest.LowOnMemory}
-		}), Want: []string{pressure, unfinished}, Has: details{Values: []string{"1", "shop/gone"}}},
+		}), Want: []string{pressure, unfinished}, Has: details{Values: []string{"1", "shop/gone"}}, Wording: bundletest.InSummary},
 
 		{Name: "below the threshold, by the node's files", On: bundletest.ThrottledPod, Edit: low, Want: []string{next},
-			Reason: "MemoryPressure", Has: details{Values: []string{"memory.available 93Mi 7Mi 100Mi"}, Arithmetic: []string{"− 6133387264 + 1048576 − 1048576 = 97517568"}}},
+			Reason: "MemoryPressure", Has: details{Values: []string{"memory.available 93Mi 7Mi 100Mi"}, Arithmetic: []string{"− 6133387264 + 1048576 − 1048576 = 97517568"}},
+			Wording: bundletest.InSummary},
 		{Name: "near the threshold", On: bundletest.ThrottledPod, Edit: withAvailable(300 << 20), Want: []string{next}, Reason: "MemoryPressure",
-			Has: details{Values: []string{"300Mi 200Mi 100Mi"}}},
+			Has: details{Values: []string{"300Mi 200Mi 100Mi"}}, Wording: bundletest.InSummary},
 		{Name: "far from the threshold", On: bundletest.ThrottledPod, Edit: withAvailable(1 << 30), Want: none},
 		{Name: "no threshold for memory", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(low, func(b *bundletest.Bundle) {
 			b.Config(map[string]any{"evictionHard": map[string]string{"nodefs.available": "1%"}})
@@ -245,7 +247,7 @@ func evictionsFamily() bundletest.Family {
 		{Name: "a soft threshold", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(withAvailable(900<<20), func(b *bundletest.Bundle) {
 			b.Config(map[string]any{"evictionSoft": map[string]string{"memory.available": "1Gi"}, "evictionSoftGracePeriod": map[string]string{"memory.available": "2m"}, "evictionMinimumReclaim": map[string]string{"memory.available": "500Mi"}})
 		}), Want: []string{next}, Reason: "MemoryPressure",
-			Has: details{Values: []string{"124Mi 1Gi", "2m0s"}, Evidence: []string{"evictionMinimumReclaim[memory.available]=500Mi"}}},
+			Has: details{Values: []string{"124Mi 1Gi", "2m0s"}, Evidence: []string{"evictionMinimumReclaim[memory.available]=500Mi"}}, Wording: bundletest.InEvidence | bundletest.InSummary},
 		{Name: "all pods near their limit", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(withAvailable(2<<30), func(b *bundletest.Bundle) {
 			b.Put(bundletest.KubepodsGroup, "memory.current", "5798891520")
 			b.Set(bundletest.KubepodsGroup, "memory.stat", map[string]int64{"inactive_file": 0})
@@ -272,7 +274,7 @@ func evictionsFamily() bundletest.Family {
 		}, withSummary(4<<30, "", "70")), Want: []string{next}, Reason: "PIDPressure", Has: details{Values: []string{"pid.available 900 49 949", "70"}}},
 		{Name: "a summary that is none", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(low, func(b *bundletest.Bundle) { b.Files["nodes/smt2/stats-summary.json"] = "<html>" }), Want: []string{next}},
 		{Name: "on the node's report", On: bundletest.ThrottledPod, Node: true, Edit: bundletest.InOrder(noDisk, bundletest.WithOther("hog", 0, "1"), withSummary(93<<20, "", "99999999", bundletest.OtherUID, "199999999")), Want: []string{next},
-			Reason: "MemoryPressure", Has: details{Subjects: []string{"Pod/hog"}, Values: []string{"2"}}},
+			Reason: "MemoryPressure", Has: details{Subjects: []string{"Pod/hog"}, Values: []string{"2"}}, Wording: bundletest.InSummary},
 		{Name: "on the node's report, the use of another pod not read", On: bundletest.ThrottledPod, Node: true, Edit: bundletest.InOrder(bundletest.WithOther("hog", 0, "1"), low, func(b *bundletest.Bundle) { delete(b.Files, "gaps.json") }), Want: []string{"eviction-next@ possible"}},
 		{Name: "on the node's report, not all its pods known", On: bundletest.ThrottledPod, Node: true, Edit: bundletest.InOrder(bundletest.WithOther("hog", 0, "1"), low, func(b *bundletest.Bundle) {
 			b.Files["gaps.json"] = `[{"path":"nodes/smt2/pods.json","reason":"Forbidden","detail":"needs list pods"}]`
@@ -281,7 +283,7 @@ func evictionsFamily() bundletest.Family {
 			b.Files["gaps.json"] = `[{"path":"cluster/pods.json","reason":"Refused","detail":"only those of the node"}]`
 		}), Want: []string{next}},
 		{Name: "on the node's report, the condition alone", On: bundletest.ThrottledPod, Node: true, Edit: bundletest.InOrder(bundletest.OnlyAPI, withCondition(corev1.NodeMemoryPressure)), Want: []string{next},
-			Reason: "MemoryPressure", Has: details{Subjects: []string{"Node"}}},
+			Reason: "MemoryPressure", Has: details{Subjects: []string{"Node"}}, Wording: bundletest.InSummary},
 		{Name: "on the node's report, memory that is no pod's", On: bundletest.ThrottledPod, Node: true, Edit: withNodeMemory(6<<30, 1<<30, 1<<20), Want: []string{next},
 			Reason: "MemoryPressure", Has: details{Values: []string{"1Gi"}, Commands: []string{"vm.drop_caches=3"}}},
 		{Name: "on the node's report, memory of the node's services", On: bundletest.ThrottledPod, Node: true, Edit: withNodeMemory(6<<30, 5<<30, 1<<20), Want: []string{next},
@@ -327,7 +329,7 @@ func evictionsFamily() bundletest.Family {
 		{Name: "on the node's report, how far it was down", On: bundletest.OOMPod, Node: true, Edit: bundletest.WithStatus("The node was low on resource: ephemeral-storage. Threshold quantity: 31189488855, available: 29362700Ki. "), Want: []string{pressure},
 			Has: details{Values: []string{"28Gi 29.05Gi"}}},
 		{Name: "on the node's report, short a while ago", On: bundletest.ThrottledPod, Node: true, Edit: bundletest.InOrder(bundletest.OnlyAPI, thresholdMet(-10*time.Minute)), Want: []string{"evicted-node-pressure@ likely"},
-			Has: details{Evidence: []string{"EvictionThresholdMet"}}},
+			Has: details{Evidence: []string{"EvictionThresholdMet"}}, Wording: bundletest.InFigures},
 		{Name: "on the node's report, short long ago", On: bundletest.ThrottledPod, Node: true, Edit: bundletest.InOrder(bundletest.OnlyAPI, thresholdMet(-3*time.Hour)), Want: none},
 		{Name: "on the node's report, out of disk as old kubelets say it", On: bundletest.ThrottledPod, Node: true, Edit: bundletest.InOrder(bundletest.OnlyAPI, func(b *bundletest.Bundle) {
 			b.Object().Status.Conditions = append(b.Object().Status.Conditions, corev1.NodeCondition{Type: "OutOfDisk", Status: corev1.ConditionTrue})
@@ -335,7 +337,7 @@ func evictionsFamily() bundletest.Family {
 		{Name: "a claim without inodes", On: bundletest.ThrottledPod, Edit: withClaim(0, 1000, 900, 1000, false), Want: []string{"volume-full@ proven"},
 			Edits: []string{"requests.storage=1Gi"}, Has: details{Values: []string{"inodes"}, Commands: []string{"patch persistentvolumeclaims data"}}},
 		{Name: "a claim without room", On: bundletest.ThrottledPod, Edit: withClaim(900, 1000, 2, 1000, false), Want: []string{"volume-full@ proven"},
-			Edits: []string{"requests.storage=1Gi"}, Has: details{Evidence: []string{"pods[throttled].volume[data].availableBytes"}}},
+			Edits: []string{"requests.storage=1Gi"}, Has: details{Evidence: []string{"pods[throttled].volume[data].availableBytes"}}, Wording: bundletest.InFigures},
 		{Name: "a claim that is only read", On: bundletest.ThrottledPod, Edit: withClaim(0, 1000, 0, 1000, true), Want: none},
 		{Name: "a claim with some room", On: bundletest.ThrottledPod, Edit: withClaim(100, 1000, 50, 1000, false), Want: none},
 		{Name: "on the report of a pod that did not", On: bundletest.ThrottledPod, Edit: withDisk("evictionHard", 0, 500), Want: none},

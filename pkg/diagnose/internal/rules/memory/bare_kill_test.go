@@ -47,7 +47,7 @@ func loneLinesFamily() bundletest.Family {
 		{Name: "of another program, at a time that is not known, and nothing else was killed", On: bundletest.OOMPod, Edit: bundletest.InOrder(untimedLine("chrome"), endedAs("Error"), func(b *bundletest.Bundle) {
 			b.Pods = []corev1.Pod{*b.Pod()}
 		}), Want: []string{"container-memory-limit-oom@app possible"}, Reason: "ContainerLimit", CauseConfidence: report.Possible,
-			Edits: []string{"limits.memory=512Mi", "requests.memory=128Mi"}},
+			Edits: []string{"limits.memory=512Mi", "requests.memory=128Mi"}, Wording: bundletest.InFigures},
 		{Name: "of another program, at a time that is not known, and another container was killed", On: bundletest.OOMPod, Edit: bundletest.InOrder(untimedLine("chrome"), endedAs("Error"), func(b *bundletest.Bundle) {
 			twin := *b.Pod().DeepCopy()
 			twin.Name, twin.UID = "twin", bundletest.OtherUID
@@ -127,7 +127,7 @@ func lonelyChildFamily() bundletest.Family {
 	}
 	return bundletest.Family{Name: "a line of a child's kill alone", Codes: []report.Code{report.OOMVictimChild}, Cases: []bundletest.RuleCase{
 		{Name: "by its program", On: bundletest.ThrottledPod, Edit: line("5s", "gunicorn", 9000, 1), Want: lost("likely"),
-			Edits: []string{"limits.memory=512Mi", "requests.memory=128Mi"}, Has: details{Values: []string{"gunicorn"}}},
+			Edits: []string{"limits.memory=512Mi", "requests.memory=128Mi"}, Has: details{Values: []string{"gunicorn"}}, Wording: bundletest.InSummary},
 		{Name: "by its image", On: bundletest.ThrottledPod, Edit: line("5s", "worker-pool", 9000, 1), Want: lost("likely")},
 		{Name: "by its oom_score_adj", On: bundletest.ThrottledPod, Edit: line("5s", "other", 9000, 0), Want: lost("likely"),
 			Edits: []string{"limits.memory=512Mi", "requests.memory=128Mi"}, Has: details{Values: []string{"oom_score_adj"}}},

@@ -29,7 +29,7 @@ func oomStatusFamily() bundletest.Family {
 		{Name: "OOMKilled with exit code 1 and nothing else known", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.OnlyAPI, bundletest.WithEnd("app", facts.ReasonOOMKilled, 1)), Want: []string{"container-memory-limit-oom@app likely", stale}},
 
 		{Name: "a child died", On: childPod, Want: []string{limit, child}, Reason: "ContainerLimit", Edits: []string{"limits.memory=512Mi", "requests.memory=128Mi"},
-			Has: details{Values: []string{"2"}}},
+			Has: details{Values: []string{"2"}}, Wording: bundletest.InSummary},
 		{Name: "a child died, the reason unknown to the status, no log", On: childPod, Edit: withoutLog, Want: []string{limit, child}},
 		{Name: "the container died and runs again", On: childPod, Edit: func(b *bundletest.Bundle) { b.MemEvents("app", nil, nil) }, Want: []string{limit}},
 		{Name: "a child died in a container that ended later", On: childPod, Edit: func(b *bundletest.Bundle) {
@@ -66,7 +66,7 @@ func exitsFamily() bundletest.Family {
 		report.Exit137NotOOM, report.SIGKILLUnexplained, report.ContainerStartFailed, report.ContainerMemoryLimitOOM, report.PodMemoryLimitOOM, report.NodeOOM, report.OOMCauseUnproven, report.OOMReasonStale, report.MemoryHealthy,
 	}, Cases: []bundletest.RuleCase{
 		{Name: "a liveness probe, whose event is of an earlier run", On: sigkillPod, Want: []string{likely}, Reason: "ProbeFailed",
-			Has: details{Values: []string{"liveness"}, Evidence: []string{"oom_kill"}}},
+			Has: details{Values: []string{"liveness"}, Evidence: []string{"oom_kill"}}, Wording: bundletest.InSummary},
 		{Name: "a liveness probe in this run", On: sigkillPod, Edit: bundletest.WithProbe("liveness", 20*time.Second), Want: []string{proven}, Reason: "ProbeFailed",
 			Has: details{Values: []string{"liveness"}}, Wording: bundletest.InSummary},
 		{Name: "a startup probe in this run", On: sigkillPod, Edit: bundletest.WithProbe("startup", 20*time.Second), Want: []string{proven}, Reason: "ProbeFailed",
@@ -82,7 +82,7 @@ func exitsFamily() bundletest.Family {
 		{Name: "a definition that was changed", On: sigkillPod, Edit: func(b *bundletest.Bundle) {
 			noEvents(b)
 			b.Event("Killing", "app", "Container app definition changed, will be restarted", b.End("app").FinishedAt.Add(-30*time.Second))
-		}, Want: []string{proven}, Reason: "DefinitionChanged"},
+		}, Want: []string{proven}, Reason: "DefinitionChanged", Wording: bundletest.InSummary},
 		{Name: "a sandbox that had ended", On: sigkillPod, Edit: func(b *bundletest.Bundle) {
 			noEvents(b)
 			b.Event("SandboxChanged", "", "Pod sandbox changed, it will be killed and re-created.", b.End("app").FinishedAt.Add(2*time.Second))
@@ -97,7 +97,7 @@ func exitsFamily() bundletest.Family {
 			noEvents(b)
 			bundletest.WithEviction(b)
 			b.Status("app").State = corev1.ContainerState{Terminated: b.End("app")}
-		}, Want: []string{proven}, Reason: "Evicted", Has: details{Values: []string{"100Mi"}}},
+		}, Want: []string{proven}, Reason: "Evicted", Has: details{Values: []string{"100Mi"}}, Wording: bundletest.InSummary},
 		{Name: "an eviction, the pod's cgroup gone", On: sigkillPod, Edit: func(b *bundletest.Bundle) {
 			noEvents(b)
 			bundletest.WithEviction(b)
@@ -113,7 +113,7 @@ func exitsFamily() bundletest.Family {
 			noEvents(b)
 			bundletest.OnlyAPI(b)
 			b.Container("app").LivenessProbe, b.Container("app").StartupProbe = nil, nil
-		}, Want: []string{"sigkill-unexplained@app likely"}, Reason: "SuspectedOOMKill"},
+		}, Want: []string{"sigkill-unexplained@app likely"}, Reason: "SuspectedOOMKill", Wording: bundletest.InFigures},
 		{Name: "an OOM of the node at that moment, and nothing else known", On: sigkillPod, Edit: func(b *bundletest.Bundle) {
 			noEvents(b)
 			bundletest.OnlyAPI(b)
@@ -183,7 +183,7 @@ func exitsFamily() bundletest.Family {
 		{Name: "a node that was shut down", On: sigkillPod, Edit: bundletest.InOrder(noEvents, bundletest.OnlyAPI, func(b *bundletest.Bundle) {
 			b.Pod().Status.Phase, b.Pod().Status.Reason = corev1.PodFailed, "Terminated"
 			b.Pod().Status.Message = "Pod was terminated in response to imminent node shutdown."
-		}), Want: []string{likely}, Reason: "Terminated"},
+		}), Want: []string{likely}, Reason: "Terminated", Wording: bundletest.InSummary},
 	}}
 }
 

@@ -90,7 +90,7 @@ func hugePagesFamily() bundletest.Family {
 			Has: details{Values: []string{"10"}, Parts: []string{"limits.hugepages-2Mi"}}},
 		{Name: "a child got it", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(refused("10", 1), func(b *bundletest.Bundle) {
 			b.Object().Status.Capacity["hugepages-2Mi"] = resource.MustParse("1Gi")
-		}), Want: []string{"huge-pages-refused@app likely"}, Has: details{Values: []string{"1"}}},
+		}), Want: []string{"huge-pages-refused@app likely"}, Has: details{Values: []string{"1"}}, Wording: bundletest.InSummary},
 		{Name: "an exit code on a node without huge pages", On: bundletest.ThrottledPod, Edit: refused("10", 1), Loose: true, Not: []string{"huge-pages-refused@app likely"}},
 		{Name: "with a limit of its own", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {
 			refused("10", 135)(b)

@@ -165,7 +165,8 @@ func memoryPressureFamily() bundletest.Family {
 			counts(b, "app", "oom", 500, 0)
 			counts(b, "app", "oom_kill", 500, 0)
 		}, Want: nil},
-		{Name: "page cache near the limit", On: bundletest.CachePod, Want: []string{well}, Has: details{Values: []string{"10.43Mi"}, Evidence: []string{"inactive_file=118231040"}}},
+		{Name: "page cache near the limit", On: bundletest.CachePod, Want: []string{well}, Has: details{Values: []string{"10.43Mi"}, Evidence: []string{"inactive_file=118231040"}},
+			Wording: bundletest.InEvidence},
 		{Name: "heap near the limit, which was met with an OOM", On: bundletest.CachePod, Edit: after(heap(120<<20), func(b *bundletest.Bundle) {
 			counts(b, "app", "oom", 1, 0)
 			counts(b, "app", "oom_kill", 1, 0)
@@ -230,6 +231,7 @@ func memoryPressureFamily() bundletest.Family {
 			uses(b, bundletest.PodGroup, 122<<20, 4<<20, 0)
 			b.Swaps("app", "67108864", 50<<20, 1<<30)
 			refaulted(b, "app", 10, 40_000)
-		}), Want: []string{thrash}, Edits: []string{"limits.memory=512Mi", "requests.memory=128Mi"}, Has: details{Evidence: []string{"workingset_refault_anon"}}},
+		}), Want: []string{thrash}, Edits: []string{"limits.memory=512Mi", "requests.memory=128Mi"}, Has: details{Evidence: []string{"workingset_refault_anon"}},
+			Wording: bundletest.InSummary},
 	}}
 }

@@ -57,7 +57,7 @@ func fillsFamily() bundletest.Family {
 		{Name: "a global OOM, whose report has no statistics", On: bundletest.OOMPod, Edit: onlyLog("global-6.12"), Want: nil},
 
 		{Name: "anon now", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(withStat("app", 60*mi, 58*mi, 0, 0), withStat(bundletest.PodGroup, 63*mi, 58*mi, 0, 0)), Want: []string{anon},
-			Has: details{Evidence: []string{"anon=60817408"}}},
+			Has: details{Evidence: []string{"anon=60817408"}}, Wording: bundletest.InSummary},
 		{Name: "anon now, with room left", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(withStat("app", 48*mi, 46*mi, 0, 0), withStat(bundletest.PodGroup, 50*mi, 46*mi, 0, 0)), Want: nil},
 		{Name: "anon now, no limit", On: bundletest.Recorded("smt2-k612/bundle", "shop", "besteffort"), Want: nil},
 		{Name: "tmpfs left by a container that is gone", On: tmpfsPod, Want: []string{tmpfs},

@@ -40,7 +40,7 @@ func oomdFamily() bundletest.Family {
 	oomd := "systemd-oomd-kill@app proven"
 	return bundletest.Family{Name: "systemd-oomd", Codes: []report.Code{report.SystemdOOMDKill, report.Exit137NotOOM}, Cases: []bundletest.RuleCase{
 		{Name: "killed by systemd-oomd", On: sigkillPod, Edit: bundletest.InOrder(withOOMD("kernel.log", endedScope, -time.Second), func(b *bundletest.Bundle) { b.Events = []corev1.Event{} }), Want: []string{oomd},
-			Reason: "SystemdOOMD", CauseConfidence: report.Proven, Has: details{Values: []string{"/kubepods.slice 61.56%"}}},
+			Reason: "SystemdOOMD", CauseConfidence: report.Proven, Has: details{Values: []string{"/kubepods.slice 61.56%"}}, Wording: bundletest.InSummary},
 		{Name: "killed by systemd-oomd, by the kubelet's log", On: sigkillPod, Edit: withOOMD("kubelet.log", endedScope, -time.Second), Want: []string{oomd}, Reason: "SystemdOOMD",
 			CauseConfidence: report.Proven, Has: details{Values: []string{"kubelet:log"}}},
 		{Name: "killed by systemd-oomd, by systemd's line", On: sigkillPod, Edit: func(b *bundletest.Bundle) {
@@ -138,10 +138,10 @@ func nodeOOMFamily() bundletest.Family {
 		{Name: "an event of another process", On: bundletest.OOMPod, Node: true, Edit: bundletest.InOrder(withKill("global-6.12", elsewhere), systemOOMEvent(334)), Want: []string{"node-oom@ likely"}},
 		{Name: "the limit of all pods, by the log alone", On: bundletest.OOMPod, Node: true, Edit: bundletest.InOrder(withKill("pod-6.12", func(b *bundletest.Bundle, s string) string {
 			return strings.ReplaceAll(s, "oom_memcg="+b.Dir(bundletest.PodGroup), "oom_memcg=/kubepods.slice")
-		}), (*bundletest.Bundle).ForgetTree), Want: []string{"node-allocatable-oom@ proven"}, Has: details{Values: []string{"67108864"}}},
+		}), (*bundletest.Bundle).ForgetTree), Want: []string{"node-allocatable-oom@ proven"}, Has: details{Values: []string{"67108864"}}, Wording: bundletest.InFigures},
 		{Name: "an event alone", On: bundletest.OOMPod, Node: true, Edit: bundletest.InOrder(withoutLog, systemOOMEvent(333)), Want: []string{"node-oom@ likely"},
 			Reason: "SystemOOM", Has: details{Values: []string{"eat"}, Commands: []string{"dmesg -T"}}},
-		{Name: "kills at the limits of pods", On: bundletest.OOMPod, Node: true, Want: []string{pods}, Has: details{Values: []string{"23"}}},
+		{Name: "kills at the limits of pods", On: bundletest.OOMPod, Node: true, Want: []string{pods}, Has: details{Values: []string{"23"}}, Wording: bundletest.InRemedies},
 		{Name: "a kill at a limit, by node-problem-detector alone", On: bundletest.OOMPod, Node: true, Edit: bundletest.InOrder(withoutLog, func(b *bundletest.Bundle) {
 			b.Events = []corev1.Event{{LastTimestamp: b.End("app").FinishedAt, InvolvedObject: corev1.ObjectReference{Kind: "Node", Name: b.Node}, Reason: "OOMKilling",
 				Message: "Memory cgroup out of memory: Killed process 1371 (eat) total-vm:783352kB, anon-rss:201844kB, file-rss:22852kB, shmem-rss:0kB, UID:0 pgtables:1012kB oom_score_adj:987"}}
@@ -172,7 +172,7 @@ func nodeOOMFamily() bundletest.Family {
 		{Name: "why this victim of two, on the pod's report", On: bundletest.OOMPod, Edit: withKill("global-6.12", func(_ *bundletest.Bundle, s string) string {
 			row := "[  116.456130] [    333]     0   333   707177   222560   222173        0       387  1863680        0          1000 eat\n"
 			return strings.Replace(s, row, "[  116.456129] [    200]     0   200   907177   240000   240000        0         0  1863680        0          -997 big one\n"+row, 1)
-		}), Want: []string{"node-oom@app proven"}, Reason: "NodeMemoryExhausted", Has: details{Values: []string{"2", "oom_score_adj -997", "899.8 1000"}}},
+		}), Want: []string{"node-oom@app proven"}, Reason: "NodeMemoryExhausted", Has: details{Values: []string{"2", "oom_score_adj -997", "899.8 1000"}}, Wording: bundletest.InSummary},
 		{Name: "a table that does not bear out the victim", On: bundletest.OOMPod, Edit: withKill("global-6.12", func(_ *bundletest.Bundle, s string) string {
 			return strings.Replace(s, "1863680        0          1000 eat\n", "1863680        0          -999 eat\n[  116.456131] [    200]     0   200   907177   240000   240000        0         0  1863680        0          0 big\n", 1)
 		}), Want: []string{"node-oom@app proven"}, Reason: "NodeMemoryExhausted", Wording: bundletest.InEvidence | bundletest.InSummary},

@@ -81,7 +81,7 @@ func oomLimitsFamily() bundletest.Family {
 			Has: details{Values: []string{"128", "worker_processes 2"}}},
 		{Name: "the kernel log alone, the pod's cgroup named", On: bundletest.OOMPod, Edit: bundletest.InOrder(onlyLog("pod-6.12"), bundletest.WithEnd("app", "Error", 137)), Want: []string{container},
 			Reason: "ContainerLimit", CauseConfidence: report.Likely, Edits: []string{"limits.memory=512Mi", "requests.memory=128Mi"},
-			Has: details{Values: []string{"64Mi"}, Evidence: []string{"status.containerStatuses[app].lastState.terminated"}}},
+			Has: details{Values: []string{"64Mi"}, Evidence: []string{"status.containerStatuses[app].lastState.terminated"}}, Wording: bundletest.InEvidence},
 		{Name: "the kernel log alone, the container's cgroup named", On: bundletest.OOMPod, Edit: onlyLog("container-6.1"), Want: []string{container}},
 		{Name: "no memory.events.local, one container with the pod's limit", On: bundletest.OOMPod, Edit: bundletest.InOrder(withoutLog, func(b *bundletest.Bundle) { b.Drop(bundletest.PodGroup, "memory.events.local") }), Want: []string{container}},
 		{Name: "no memory.events.local, no limit of the pod", On: bundletest.OOMPod, Edit: bundletest.InOrder(withoutLog, func(b *bundletest.Bundle) {
@@ -130,7 +130,7 @@ func oomLimitsFamily() bundletest.Family {
 			b.Files[log] = strings.ReplaceAll(b.Files[log], "oom_memcg="+b.Dir(bundletest.PodGroup), "oom_memcg=/docker/"+nodeID)
 			b.Files[log] = strings.ReplaceAll(b.Files[log], "stats for "+b.Dir(bundletest.PodGroup), "stats for /docker/"+nodeID)
 			b.Files[log] = strings.ReplaceAll(b.Files[log], "task_memcg=/kubepods.slice", "task_memcg=/docker/"+nodeID+"/kubepods.slice")
-		}), Want: []string{"node-oom@app proven"}, Reason: "NodeCgroupLimit", Has: details{Commands: []string{"docker update --memory", "abababababab"}}},
+		}), Want: []string{"node-oom@app proven"}, Reason: "NodeCgroupLimit", Has: details{Commands: []string{"docker update --memory", "abababababab"}}, Wording: bundletest.InSummary},
 		{Name: "the limit of a node that is itself a container, by its counter", On: bundletest.OOMPod, Edit: bundletest.InOrder(withoutLog, withPodEvents(counted{"oom_kill": 2}, nil), func(b *bundletest.Bundle) {
 			for file, text := range maps.Clone(b.Files) {
 				if strings.Contains(file, "/sys/fs/cgroup/kubepods.slice/") {
@@ -161,10 +161,10 @@ func oomLimitsFamily() bundletest.Family {
 		{Name: "cpuset.mems", On: bundletest.OOMPod, Edit: onlyLog("cpuset-6.12"), Want: []string{"numa-constrained-oom@app proven"}, Reason: "CpusetMems",
 			Has: details{Values: []string{"1 cpuset.mems"}}},
 		{Name: "a memory policy", On: bundletest.OOMPod, Edit: onlyLog("mempolicy-6.1"), Want: []string{"numa-constrained-oom@app proven"}, Reason: "MemoryPolicy",
-			Has: details{Values: []string{"1"}}},
+			Has: details{Values: []string{"1"}}, Wording: bundletest.InSummary},
 
 		{Name: "a group that the application made", On: childPod, Edit: bundletest.InOrder(withoutLog, withNestedJob(counted{"oom": 3, "oom_kill": 2}, counted{"oom": 3, "oom_kill": 2}, "67108864")),
-			Want: []string{"nested-cgroup-oom@app proven"}, Has: details{Values: []string{"64Mi 67108864"}}},
+			Want: []string{"nested-cgroup-oom@app proven"}, Has: details{Values: []string{"64Mi 67108864"}}, Wording: bundletest.InSummary},
 		{Name: "a group that the application made, killed at the container's limit", On: childPod, Edit: bundletest.InOrder(withoutLog, withPodEvents(counted{"oom": 3, "oom_kill": 2}, nil), func(b *bundletest.Bundle) {
 			withNestedJob(counted{"oom_kill": 2}, counted{"oom_kill": 2}, "max")(b)
 			b.MemEvents("app", counted{"oom": 3, "oom_kill": 2}, counted{"oom": 3})
@@ -195,7 +195,7 @@ func oomLimitsFamily() bundletest.Family {
 		{Name: "an init container at its own limit", On: initPod, Want: []string{"init-container-oom@migrate proven"}, Reason: "ContainerLimit", CauseConfidence: report.Likely,
 			Edits: []string{"limits.memory=512Mi", "requests.memory=64Mi"}, Has: details{Values: []string{"64Mi 67108864"}}},
 		{Name: "an init container that the pod waits for", On: initPod, Edit: func(b *bundletest.Bundle) { b.Pod().Status.Phase = corev1.PodPending }, Want: []string{"init-container-oom@migrate proven"},
-			Reason: "ContainerLimit", CauseConfidence: report.Likely, Edits: []string{"limits.memory=512Mi", "requests.memory=64Mi"}},
+			Reason: "ContainerLimit", CauseConfidence: report.Likely, Edits: []string{"limits.memory=512Mi", "requests.memory=64Mi"}, Wording: bundletest.InFigures},
 		{Name: "an init container beside a sidecar that was started before it", On: initPod, Edit: func(b *bundletest.Bundle) {
 			always := corev1.ContainerRestartPolicyAlways
 			proxy := corev1.Container{Name: "proxy", RestartPolicy: &always, Resources: *b.Container("app").Resources.DeepCopy()}
@@ -248,7 +248,7 @@ func oomLimitsFamily() bundletest.Family {
 			id := b.EndedID("a")
 			b.KernelLog(strings.ReplaceAll(b.Block("pod-6.12", id), "oom_memcg="+b.Dir(bundletest.PodGroup), "oom_memcg="+b.Dir(bundletest.PodGroup)+"/"+b.ScopeName(id)))
 		}, Loose: true, Want: []string{"container-memory-limit-oom@a proven"}, Reason: "PodLimit", Edits: []string{"limits.memory=640Mi", "requests.memory=160Mi"},
-			Has: details{Commands: []string{`{"spec":{"resources":{"limits":{"memory":"640Mi"}`}}},
+			Has: details{Commands: []string{`{"spec":{"resources":{"limits":{"memory":"640Mi"}`}}, Wording: bundletest.InSummary},
 		{Name: "a container that two restarts ago cannot be told from its neighbour", On: bundletest.PodLimitPod, Edit: func(b *bundletest.Bundle) {
 			b.ForgetTree()
 			b.KernelLog(b.Block("pod-6.12", strings.Repeat("0f", 32)))

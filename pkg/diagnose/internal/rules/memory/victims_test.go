@@ -79,7 +79,7 @@ func oomQueueFamily() bundletest.Family {
 		{Name: "a name with escape codes", On: bundletest.ThrottledPod, Edit: app(withProcess(500, "a\x1b[2J b", "app", 100, "995")), Want: []string{first},
 			Has: details{Parts: []string{`a\x1b[2J`}}},
 		{Name: "on the node's report, a daemon is the first", On: bundletest.ExclusivePod, Node: true, Edit: app(withProcess(500, "labtool", "app", 107020, "-997"), withProcess(7, "daemon", hostDaemon, 300<<10, "0")),
-			Want: []string{"node-oom-next@ likely"}, Has: details{Subjects: []string{"Node"}, Values: []string{"7", "50.5 0"}}},
+			Want: []string{"node-oom-next@ likely"}, Has: details{Subjects: []string{"Node"}, Values: []string{"7", "50.5 0"}}, Wording: bundletest.InSummary},
 		{Name: "on the node's report", On: bundletest.ThrottledPod, Node: true, Edit: app(withProcess(500, "labtool", "app", 5876, "995")), Want: []string{first}},
 		{Name: "on the node's report, a pod that the API does not show", On: bundletest.ThrottledPod, Node: true, Edit: app(withProcess(500, "eat", bundletest.OtherScope, 5876, "995")), Want: []string{"node-oom-next@ likely"},
 			Has: details{Values: []string{"00000000-0000-4000-8000-000000000009"}}},
@@ -91,7 +91,7 @@ func oomScoreFamily() bundletest.Family {
 	adj := "oom-score-adj-differs@app proven"
 	return bundletest.Family{Name: "oom_score_adj", Codes: []report.Code{report.OOMScoreAdjDiffers}, Cases: []bundletest.RuleCase{
 		{Name: "a lower value", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(noProcesses, withProcess(500, "labtool", "app", 100, "-500"), withProcess(501, "child", "app", 100, "995")), Want: []string{adj},
-			Has: details{Values: []string{"1 2", "500 labtool -500", "995"}}},
+			Has: details{Values: []string{"1 2", "500 labtool -500", "995"}}, Wording: bundletest.InSummary},
 		{Name: "a higher value", On: bundletest.ThrottledPod, Edit: withProcess(500, "renderer", "app", 100, "1000"), Want: []string{adj}, Has: details{Values: []string{"1000"}},
 			Wording: bundletest.InSummary},
 		{Name: "another value, which the kernel's own figure contradicts", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(withProcess(500, "labtool", "app", 100, "995"), func(b *bundletest.Bundle) {

@@ -30,7 +30,7 @@ func sidecarFamily() bundletest.Family {
 	}
 	return bundletest.Family{Name: "jobs held by a sidecar", Codes: []report.Code{report.JobHeldBySidecar}, Cases: []bundletest.RuleCase{
 		{Name: "a proxy runs on", On: bundletest.ThrottledPod, Edit: beside("istio-proxy", corev1.RestartPolicyNever, time.Hour), Want: []string{"job-held-by-sidecar@istio-proxy likely"},
-			Has: details{Values: []string{"sidecar.istio.io/inject"}}},
+			Has: details{Values: []string{"sidecar.istio.io/inject"}}, Wording: bundletest.InFigures},
 		{Name: "a proxy that has just been told to end", On: bundletest.ThrottledPod, Edit: beside("istio-proxy", corev1.RestartPolicyNever, time.Minute)},
 		{Name: "another container that works", On: bundletest.ThrottledPod, Edit: beside("second", corev1.RestartPolicyNever, time.Hour)},
 	}}

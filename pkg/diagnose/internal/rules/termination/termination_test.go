@@ -40,11 +40,11 @@ func endsFamily() bundletest.Family {
 	exit := func(code int32) func(*bundletest.Bundle) { return bundletest.WithEnd("app", "Error", code) }
 	return bundletest.Family{Name: "other ends", Codes: []report.Code{report.RestartedByProbe, report.CrashedBySignal, report.PodDisrupted, report.ProgramLackedMemory, report.NodeNotReady, report.ProbeFailing}, Cases: []bundletest.RuleCase{
 		{Name: "not ready for its probe", On: bundletest.ThrottledPod, Edit: probed("Readiness", "dial tcp 10.0.0.1:80: connect: connection refused", false, time.Minute), Want: []string{"probe-failing@app proven"},
-			Reason: "ReadinessProbeFailed", Has: details{Evidence: []string{"Unhealthy"}, Commands: []string{"logs throttled"}}},
+			Reason: "ReadinessProbeFailed", Has: details{Evidence: []string{"Unhealthy"}, Commands: []string{"logs throttled"}}, Wording: bundletest.InFigures | bundletest.InSummary},
 		{Name: "not ready, and no event is left", On: bundletest.ThrottledPod, Edit: probed("Readiness", "", false), Want: []string{"probe-failing@app proven"}},
 		{Name: "ready again", On: bundletest.ThrottledPod, Edit: probed("Readiness", "connection refused", true, 2*time.Minute, time.Minute), Want: nil},
 		{Name: "its liveness probe is slow", On: bundletest.ThrottledPod, Edit: probed("Liveness", "command timed out", true, 2*time.Minute, time.Minute), Want: []string{"probe-failing@app likely"},
-			Reason: "LivenessProbeFailed", Has: details{Values: []string{"3", "1"}}},
+			Reason: "LivenessProbeFailed", Has: details{Values: []string{"3", "1"}}, Wording: bundletest.InFigures | bundletest.InSummary},
 		{Name: "its liveness probe failed once", On: bundletest.ThrottledPod, Edit: probed("Liveness", "command timed out", true, time.Minute), Want: nil},
 		{Name: "its liveness probe failed long ago", On: bundletest.ThrottledPod, Edit: probed("Liveness", "command timed out", true, 30*time.Minute, 20*time.Minute), Want: nil},
 
@@ -57,7 +57,7 @@ func endsFamily() bundletest.Family {
 			for i := range b.Pod().Spec.Containers {
 				b.Pod().Spec.Containers[i].LivenessProbe = &corev1.Probe{InitialDelaySeconds: 5, PeriodSeconds: 5, FailureThreshold: 2}
 			}
-		}), Want: []string{probe}, Reason: "LivenessProbeFailed", Has: details{Values: []string{"startupProbe"}}},
+		}), Want: []string{probe}, Reason: "LivenessProbeFailed", Has: details{Values: []string{"startupProbe"}}, Wording: bundletest.InFigures},
 		{Name: "a probe without an answer in time", On: sigkillPod, Edit: bundletest.InOrder(failing("Get \"http://x/\": context deadline exceeded", 20*time.Second), exit(143), func(b *bundletest.Bundle) {
 			b.End("app").StartedAt = metav1.NewTime(b.End("app").FinishedAt.Add(-time.Hour))
 		}), Want: []string{probe}, Reason: "LivenessProbeFailed", Has: details{Values: []string{"10s", "timeoutSeconds"}}},
@@ -71,7 +71,7 @@ func endsFamily() bundletest.Family {
 		}), Want: []string{"pod-disrupted@ proven"}, Reason: "DeletionByTaintManager", Has: details{Commands: []string{"kubectl noderes explain node smt2"}}},
 		{Name: "a node that was shut down", On: sigkillPod, Edit: bundletest.InOrder(exit(143), func(b *bundletest.Bundle) {
 			b.Pod().Status.Phase, b.Pod().Status.Reason, b.Pod().Status.Message = corev1.PodFailed, "Terminated", "Pod was terminated in response to imminent node shutdown."
-		}), Want: []string{"pod-disrupted@ proven"}, Reason: "Terminated", Edits: []string{"Pod shop/sigkill-2 create"}},
+		}), Want: []string{"pod-disrupted@ proven"}, Reason: "Terminated", Edits: []string{"Pod shop/sigkill-2 create"}, Wording: bundletest.InSummary},
 		{Name: "a deadline of its own", On: sigkillPod, Edit: bundletest.InOrder(exit(143), func(b *bundletest.Bundle) {
 			b.Pod().Status.Phase, b.Pod().Status.Reason = corev1.PodFailed, "DeadlineExceeded"
 		}), Want: []string{"pod-disrupted@ proven"}, Reason: "DeadlineExceeded", Has: details{Values: []string{"activeDeadlineSeconds"}}},
@@ -95,7 +95,7 @@ func endsFamily() bundletest.Family {
 			b.Object().Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionFalse, Message: "container runtime is down", LastTransitionTime: metav1.NewTime(bundletest.Captured.Add(-time.Minute))}}
 			b.Pod().Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionFalse}}
 			b.Pod().Spec.Tolerations = []corev1.Toleration{{Key: corev1.TaintNodeNotReady, Operator: corev1.TolerationOpExists, Effect: corev1.TaintEffectNoExecute, TolerationSeconds: new(int64(300))}}
-		}, Want: []string{"node-not-ready@ proven"}, Has: details{Values: []string{"NotReady"}}},
+		}, Want: []string{"node-not-ready@ proven"}, Has: details{Values: []string{"NotReady"}}, Wording: bundletest.InFigures},
 		{Name: "a crash while its probe failed", On: sigkillPod, Edit: bundletest.InOrder(bundletest.WithProbe("liveness", 20*time.Second), exit(139)), Want: []string{crash}},
 	}}
 }
@@ -134,10 +134,10 @@ func backOffFamily() bundletest.Family {
 		{Name: "a delay of other settings", On: bundletest.OOMPod, Edit: message("back-off 7s restarting failed container=app pod=x"), Want: []string{proven},
 			Has: details{Values: []string{"10s 5m0s"}, Evidence: []string{"status.containerStatuses[app].state.waiting.message"}}},
 		{Name: "no configuration", On: bundletest.OOMPod, Edit: func(b *bundletest.Bundle) { b.Forget("nodes/smt2/configz.json") }, Want: []string{proven},
-			Has: details{Evidence: []string{"status.nodeInfo.kubeletVersion=v1.37.2"}}},
-		{Name: "the message names no delay", On: bundletest.OOMPod, Edit: message(""), Want: []string{likely}, Has: details{Values: []string{"5m0s 15"}}},
+			Has: details{Evidence: []string{"status.nodeInfo.kubeletVersion=v1.37.2"}}, Wording: bundletest.InEvidence},
+		{Name: "the message names no delay", On: bundletest.OOMPod, Edit: message(""), Want: []string{likely}, Has: details{Values: []string{"5m0s 15"}}, Wording: bundletest.InSummary},
 		{Name: "an init container", On: initPod, Want: []string{"crash-loop-backoff@migrate proven"},
-			Has: details{Evidence: []string{"status.initContainerStatuses[migrate].state.waiting"}}},
+			Has: details{Evidence: []string{"status.initContainerStatuses[migrate].state.waiting"}}, Wording: bundletest.InSummary},
 		{Name: "an init container that had done its work", On: initPod, Edit: func(b *bundletest.Bundle) {
 			b.End("migrate").Reason, b.End("migrate").ExitCode = "Error", 1
 			b.Status("app").State = corev1.ContainerState{Running: &corev1.ContainerStateRunning{StartedAt: metav1.NewTime(b.End("migrate").StartedAt.Add(-time.Hour))}}
@@ -150,7 +150,7 @@ func backOffFamily() bundletest.Family {
 			Has: details{Values: []string{"40s 3", "2026-11-30T07:00:45Z"}}},
 		{Name: "with last words", On: bundletest.OOMPod, Edit: bundletest.InOrder(ended(3, 1), func(b *bundletest.Bundle) {
 			b.Status("app").State.Terminated.Message = "starting\ndial tcp 192.0.2.7:5432: connect: connection refused\n"
-		}), Want: []string{likely}, Reason: "DependencyUnreachable", Has: details{Values: []string{"192.0.2.7:5432"}}},
+		}), Want: []string{likely}, Reason: "DependencyUnreachable", Has: details{Values: []string{"192.0.2.7:5432"}}, Wording: bundletest.InFigures},
 		{Name: "ended at once as another user", On: bundletest.OOMPod, Edit: bundletest.InOrder(ended(3, 1), func(b *bundletest.Bundle) {
 			t, user := b.Status("app").State.Terminated, int64(1000)
 			t.StartedAt = t.FinishedAt
@@ -159,7 +159,7 @@ func backOffFamily() bundletest.Family {
 		{Name: "a postStart hook that fails", On: bundletest.OOMPod, Edit: bundletest.InOrder(ended(3, 143), func(b *bundletest.Bundle) {
 			b.Container("app").Lifecycle = &corev1.Lifecycle{PostStart: &corev1.LifecycleHandler{}}
 			b.Event("FailedPostStartHook", "app", `Exec lifecycle hook failed - error: exited with 1: , message: "no such table"`, b.Status("app").State.Terminated.FinishedAt.Time)
-		}), Want: []string{likely}, Reason: "FailedPostStartHook"},
+		}), Want: []string{likely}, Reason: "FailedPostStartHook", Wording: bundletest.InFigures},
 		{Name: "ended at once on another architecture", On: bundletest.OOMPod, Edit: bundletest.InOrder(ended(3, 1), func(b *bundletest.Bundle) {
 			t := b.Status("app").State.Terminated
 			t.StartedAt = t.FinishedAt
@@ -172,7 +172,7 @@ func backOffFamily() bundletest.Family {
 		{Name: "a program that ends at once, and as it should", On: bundletest.OOMPod, Edit: bundletest.InOrder(ended(3, 0), func(b *bundletest.Bundle) {
 			t := b.Status("app").State.Terminated
 			t.StartedAt = t.FinishedAt
-		}), Want: []string{likely}, Reason: "Exited", Has: details{Values: []string{"0"}}},
+		}), Want: []string{likely}, Reason: "Exited", Has: details{Values: []string{"0"}}, Wording: bundletest.InFigures | bundletest.InRemedies},
 		{Name: "ended for the first time", On: bundletest.OOMPod, Edit: ended(0, 1), Want: nil},
 		{Name: "ended and not to be restarted", On: bundletest.OOMPod, Edit: bundletest.InOrder(ended(3, 0), func(b *bundletest.Bundle) { b.Pod().Spec.RestartPolicy = corev1.RestartPolicyOnFailure }), Want: nil},
 		{Name: "ended, and a rule of its own restarts it", On: bundletest.OOMPod, Edit: bundletest.InOrder(ended(3, 42), func(b *bundletest.Bundle) {
@@ -199,14 +199,15 @@ func keepsEndingFamily() bundletest.Family {
 		})
 	}
 	return bundletest.Family{Name: "a program that keeps ending", Codes: []report.Code{report.ProgramEnded}, Cases: []bundletest.RuleCase{
-		{Name: "again and again", On: sigkillPod, Edit: again(29, time.Hour, ""), Want: []string{ended}, Reason: "Error", Has: details{Values: []string{"1"}}},
+		{Name: "again and again", On: sigkillPod, Edit: again(29, time.Hour, ""), Want: []string{ended}, Reason: "Error", Has: details{Values: []string{"1"}},
+			Wording: bundletest.InFigures},
 		{Name: "with last words", On: sigkillPod, Edit: again(29, time.Hour, "starting\nno such table: users\n"), Want: []string{ended}, Reason: "Error",
 			Has: details{Values: []string{"users"}}},
 		{Name: "with last words of what it lacked", On: sigkillPod, Edit: again(29, time.Hour, "CUDA out of memory"), Want: nil},
 		{Name: "a Job's pod that failed", On: sigkillPod, Edit: bundletest.InOrder(bundletest.WithEnd("app", "Error", 1), over(corev1.PodFailed)), Want: []string{ended},
-			Reason: "Error", Has: details{Evidence: []string{"status.containerStatuses[app].state.terminated"}}},
+			Reason: "Error", Has: details{Evidence: []string{"status.containerStatuses[app].state.terminated"}}, Wording: bundletest.InSummary},
 		{Name: "a pod whose shell finds no program", On: sigkillPod, Edit: bundletest.InOrder(bundletest.WithEnd("app", "Error", 127), over(corev1.PodFailed)), Want: []string{ended},
-			Reason: "Error", Has: details{Values: []string{"127"}}},
+			Reason: "Error", Has: details{Values: []string{"127"}}, Wording: bundletest.InFigures},
 		{Name: "a pod that was told to end", On: sigkillPod, Edit: bundletest.InOrder(bundletest.WithEnd("app", "Error", 1), over(corev1.PodFailed), func(b *bundletest.Bundle) { b.Pod().DeletionTimestamp = &metav1.Time{Time: bundletest.Captured} }), Want: nil},
 		{Name: "twice, as when a database is not there yet", On: sigkillPod, Edit: again(2, time.Hour, ""), Want: nil},
 		{Name: "long ago", On: sigkillPod, Edit: again(29, 30*time.Hour, ""), Want: nil},
@@ -234,7 +235,7 @@ func gateFamily() bundletest.Family {
 	}
 	return bundletest.Family{Name: "readiness gates", Codes: []report.Code{report.ReadinessGateClosed}, Cases: []bundletest.RuleCase{
 		{Name: "nobody sets it", On: bundletest.ThrottledPod, Edit: gated(), Want: []string{"readiness-gate-closed@ proven"},
-			Has: details{Values: []string{"target-health.elbv2.k8s.aws/k8s-web"}}, Wording: bundletest.InFigures},
+			Has: details{Values: []string{"target-health.elbv2.k8s.aws/k8s-web"}}, Wording: bundletest.InFigures | bundletest.InRemedies},
 		{Name: "it is set to false", On: bundletest.ThrottledPod, Edit: gated(corev1.PodCondition{Type: gate, Status: corev1.ConditionFalse, Reason: "Target.Timeout", Message: "Health checks failed"}), Want: []string{"readiness-gate-closed@ proven"},
 			Has: details{Values: []string{"Target.Timeout"}}},
 		{Name: "it is set to true", On: bundletest.ThrottledPod, Edit: gated(corev1.PodCondition{Type: gate, Status: corev1.ConditionTrue}), Want: nil},
@@ -265,31 +266,32 @@ func notGoneFamily() bundletest.Family {
 			for i := range b.Nodes[0].Status.Conditions {
 				b.Nodes[0].Status.Conditions[i].Status = corev1.ConditionUnknown
 			}
-		}), Want: []string{proven}, Reason: "NodeUnreachable", Edits: []string{"Pod shop/throttled delete"}, Has: details{Cautions: []report.CautionKind{report.CautionDataLoss}}},
+		}), Want: []string{proven}, Reason: "NodeUnreachable", Edits: []string{"Pod shop/throttled delete"}, Has: details{Cautions: []report.CautionKind{report.CautionDataLoss}},
+			Wording: bundletest.InRemedies},
 		{Name: "of a StatefulSet, and its node is silent", Edit: deleted(time.Hour, func(b *bundletest.Bundle) {
 			for i := range b.Nodes[0].Status.Conditions {
 				b.Nodes[0].Status.Conditions[i].Status = corev1.ConditionUnknown
 			}
 			b.Pod().OwnerReferences = []metav1.OwnerReference{{Kind: "StatefulSet", Name: "db", UID: "db", Controller: new(true)}}
 		}), Want: []string{proven}, Reason: "NodeUnreachable", Edits: []string{"taints.0.effect=NoExecute", "taints.0.key=node.kubernetes.io/out-of-service"},
-			Has: details{Commands: []string{"out-of-service=nodeshutdown:NoExecute"}}},
+			Has: details{Commands: []string{"out-of-service=nodeshutdown:NoExecute"}}, Wording: bundletest.InFigures},
 		{Name: "its node is just back", Edit: deleted(time.Hour, func(b *bundletest.Bundle) {
 			for i := range b.Nodes[0].Status.Conditions {
 				b.Nodes[0].Status.Conditions[i].LastTransitionTime = metav1.NewTime(b.Open().Manifest().CapturedAt.Add(-time.Minute))
 			}
-		}), Want: []string{"pod-not-gone@ likely"}, Reason: "NodeRecovering", Has: details{Values: []string{"1"}}},
+		}), Want: []string{"pod-not-gone@ likely"}, Reason: "NodeRecovering", Has: details{Values: []string{"1"}}, Wording: bundletest.InSummary},
 		{Name: "a finalizer", Edit: deleted(time.Hour, ended, func(b *bundletest.Bundle) { b.Pod().Finalizers = []string{"example.com/backup"} }), Want: []string{proven},
 			Reason: "Finalizer", Edits: []string{"metadata.finalizers=null"}, Has: details{Values: []string{"example.com/backup"}}},
 		{Name: "its network is not undone", Edit: deleted(time.Hour, kill(`error killing pod: failed to "KillPodSandbox" for "x" with KillPodSandboxError: "rpc error: code = Unknown desc = failed to destroy network for sandbox \"0d1f\": plugin type=\"calico\" failed (delete): error getting ClusterInformation: connection is unauthorized: Unauthorized"`)),
 			Want: []string{proven}, Reason: "CNIUnauthorized"},
 		{Name: "a volume that is in use, by the kubelet's log", Edit: deleted(time.Hour, func(b *bundletest.Bundle) {
 			b.Files["nodes/smt2/kubelet.log"] = `Jul 13 16:54:15 smt2 kubelet[9744]: E0713 08:54:15.666305    9785 nestedpendingoperations.go:262] Operation for "x" failed. Error: UnmountVolume.TearDown failed for volume "token" pod "` + string(b.Pod().UID) + `" with: remove /var/lib/kubelet/pods/x/volumes/token: device or resource busy` + "\n"
-		}), Want: []string{proven}, Reason: "VolumeBusy"},
+		}), Want: []string{proven}, Reason: "VolumeBusy", Wording: bundletest.InSummary},
 		{Name: "a volume that is mounted elsewhere too, by a line of the log that names no pod", Edit: deleted(time.Hour, func(b *bundletest.Bundle) {
 			b.Pod().Spec.Volumes = []corev1.Volume{{Name: "data", VolumeSource: corev1.VolumeSource{PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: "data"}}}}
 			b.Files["cluster/persistentvolumeclaims.json"] = `{"kind": "List", "apiVersion": "v1", "items": [{"metadata": {"name": "data", "namespace": "shop"}, "spec": {"volumeName": "pv1"}, "status": {"phase": "Bound"}}]}`
 			b.Files["nodes/smt2/kubelet.log"] = `E0713 08:54:15.666305    9785 nestedpendingoperations.go:262] Operation for "x" failed. Error: GetDeviceMountRefs check failed for volume "pv1" on node "smt2" : the device mount path "/a" is still mounted by other references [/host/a]` + "\n"
-		}), Want: []string{proven}, Reason: "VolumeStillMounted", Has: details{Values: []string{"[/host/a]"}}},
+		}), Want: []string{proven}, Reason: "VolumeStillMounted", Has: details{Values: []string{"[/host/a]"}}, Wording: bundletest.InSummary},
 		{Name: "nobody says why", Edit: deleted(time.Hour), Want: []string{"pod-not-gone@ likely"}, Reason: "KubeletPending"},
 	}}
 	for i := range f.Cases {
