@@ -44,8 +44,7 @@ func (p *Profile) recognizeApp() {
 	rows := program.Runtimes()
 	for _, shows := range signs {
 		for i := range rows {
-			// ingress-nginx counts even where its controller, a Go program, is the largest process.
-			if r := &rows[i]; r.RunsOn != "" && (r.RunsOn == p.Runtime.Name || p.Runtime.Name == "" || len(r.Beside) > 0) && shows(r) {
+			if r := &rows[i]; p.mayBeApp(r) && shows(r) {
 				p.App = *r
 				p.App.SizesItself = r.SizesItself && !r.Predates(image, r.Memory.Since)
 				return
@@ -76,4 +75,13 @@ func (p *Profile) applies(f program.Flag) bool {
 		names = append(append(names, process.Program), process.command.Programs...)
 	}
 	return slices.ContainsFunc(f.Programs, func(name string) bool { return slices.Contains(names, name) })
+}
+
+// mayBeApp reports whether an application's row fits the runtime that was recognized. ingress-nginx fits even where its controller,
+// a Go program, is the largest process.
+func (p *Profile) mayBeApp(r *program.Runtime) bool {
+	if r.RunsOn == "" {
+		return false
+	}
+	return r.RunsOn == p.Runtime.Name || p.Runtime.Name == "" || len(r.Beside) > 0
 }

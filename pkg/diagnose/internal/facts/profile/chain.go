@@ -50,7 +50,8 @@ func (p *Profile) referenced(name string) bool {
 // SetElsewhere reports whether a variable is known to have a value that the pod spec does not show.
 func (p *Profile) SetElsewhere(name string) bool {
 	o, _ := program.OptionsNamed(name)
-	return p.referenced(name) || !p.inSpec(name) && p.logged(o.Logged)
+	onlyInLog := !p.inSpec(name) && p.logged(o.Logged)
+	return p.referenced(name) || onlyInLog
 }
 
 // UnreadOptions reports whether the pod spec takes variables that may hold the runtime's flags from a ConfigMap or Secret.
@@ -67,8 +68,11 @@ func (p *Profile) HiddenOptions() bool {
 
 // CommandLineKnown reports whether the runtime's command line was read, or is the container's command in the pod spec.
 func (p *Profile) CommandLineKnown() bool {
+	if p.CommandLineRead {
+		return true
+	}
 	command := program.Parse(p.Container.Command...)
-	return p.CommandLineRead || command.Direct && p.Runtime.Launcher != nil && slices.Contains(p.Runtime.Programs, command.Programs[0])
+	return command.Direct && p.Runtime.Launcher != nil && slices.Contains(p.Runtime.Programs, command.Programs[0])
 }
 
 // Observed reports whether a flag of the JVM or Node.js is known to be in effect, or with nil, that none is.
@@ -76,7 +80,10 @@ func (p *Profile) Observed(f *Flag) bool {
 	// A size in any place overrides a percentage.
 	beats := func(place rank) bool { return f != nil && f.Bytes > 0 && f.rank > place }
 	for _, o := range p.Runtime.Options {
-		if o.Overrides && p.SetElsewhere(o.Name) || !o.Script && p.referenced(o.Name) && !beats(inScript) {
+		if o.Overrides && p.SetElsewhere(o.Name) {
+			return false
+		}
+		if !o.Script && p.referenced(o.Name) && !beats(inScript) {
 			return false
 		}
 	}

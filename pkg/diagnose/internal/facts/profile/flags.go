@@ -91,7 +91,7 @@ type Heap struct {
 }
 
 // FollowsLimit reports whether a larger limit goes to the heap.
-func (h Heap) FollowsLimit() bool { return h.Percent > 0 || h.Flag != nil && h.Flag.Computed }
+func (h Heap) FollowsLimit() bool { return h.Percent > 0 || (h.Flag != nil && h.Flag.Computed) }
 
 // Heap is the ceiling under a memory limit, 0 for none. It is false unless a flag determines it, or a documented default that
 // the resident size does not contradict.
@@ -105,14 +105,14 @@ func (p *Profile) Heap(limit uint64) (Heap, bool) {
 }
 
 // Resident is the most anonymous memory that a process of the runtime was seen to hold, now or at the last OOM kill.
-func (p *Profile) Resident() (most uint64) {
+func (p *Profile) Resident() (largest uint64) {
 	kill, _ := p.LastKill()
 	for _, process := range slices.Concat(p.Processes, kill.Processes) {
 		if process.Runtime == p.Runtime.Name {
-			most = max(most, process.Private())
+			largest = max(largest, process.Private())
 		}
 	}
-	return most
+	return largest
 }
 
 // IgnoredHeap returns a heap flag that has no effect where it stands.
@@ -128,7 +128,8 @@ func (p *Profile) IgnoredHeap() (Flag, bool) {
 // ConfiguredHeap is the ceiling by the flags that were seen, or else the runtime's default, whatever the program holds.
 func (p *Profile) ConfiguredHeap(limit uint64) (Heap, bool) {
 	percent, relative := p.Flag(program.HeapPercent)
-	if f, ok := p.Flag(program.HeapMax); ok && f.Bytes > 0 && !(relative && p.Runtime.Name == program.NodeJS) {
+	percentWins := relative && p.Runtime.Name == program.NodeJS
+	if f, ok := p.Flag(program.HeapMax); ok && f.Bytes > 0 && !percentWins {
 		return Heap{Bytes: f.Bytes, Flag: &f}, true
 	}
 	h := Heap{Percent: p.Runtime.HeapPercent}
@@ -233,7 +234,8 @@ func byRank(flags []Flag) []Flag {
 func (p *Profile) commandLine() (Process, bool) {
 	var first *Process
 	for _, process := range p.Processes {
-		if !process.commandRead || process.Runtime != p.Runtime.Name || process.Runtime == "" && process.Name != p.Processes[0].Name {
+		otherProgram := process.Runtime == "" && process.Name != p.Processes[0].Name
+		if !process.commandRead || process.Runtime != p.Runtime.Name || otherProgram {
 			continue
 		}
 		if len(process.command.Flags) > 0 {
@@ -268,11 +270,14 @@ func (p *Profile) readFlags() {
 	}
 	p.Flags = slices.DeleteFunc(flags, func(f Flag) bool {
 		// Go, OpenMP and other libraries can be in any process, so only the flags of another interpreter or server are dropped.
-		foreign := p.Basis > BySetting && f.Runtime != "" && f.Runtime != program.OpenMP && f.Runtime != p.Runtime.Name
+		runtimeSpecific := f.Runtime != "" && f.Runtime != program.OpenMP
+		foreign := p.Basis > BySetting && runtimeSpecific && f.Runtime != p.Runtime.Name
 		return foreign || !p.applies(f.Flag) || slices.Contains(p.Owner().Ignores, f.Variable)
 	})
 	for i, f := range p.Flags {
-		p.Flags[i].Computed = f.Computed || f.Source == CommandLine && f.Role == program.HeapMax && p.Owner().SizesItself
+		if f.Source == CommandLine && f.Role == program.HeapMax && p.Owner().SizesItself {
+			p.Flags[i].Computed = true
+		}
 	}
 }
 
@@ -335,7 +340,9 @@ func (p *Profile) withCommandLine(spec []Flag, from *Profile, process Process) [
 		flag := Flag{Flag: f, Source: CommandLine, Evidence: from.Pod.FileEvidence(process.dir+"/cmdline", "", f.String(),
 			fmt.Sprintf("on the command line of %s in pod %s", check.Clip(process.Name), from.Pod.Object.Name))}
 		for _, s := range spec {
-			if (s.rank == inScript || s.rank == inArgs) && s.Role == f.Role && (s.Value == f.Value || s.Bytes > 0 && s.Bytes == f.Bytes) {
+			passedOn := s.rank == inScript || s.rank == inArgs
+			sameValue := s.Value == f.Value || (s.Bytes > 0 && s.Bytes == f.Bytes)
+			if passedOn && s.Role == f.Role && sameValue {
 				flag = s
 			}
 		}
@@ -344,7 +351,8 @@ func (p *Profile) withCommandLine(spec []Flag, from *Profile, process Process) [
 	}
 	spec = slices.DeleteFunc(spec, func(s Flag) bool {
 		passed := slices.ContainsFunc(seen, func(f Flag) bool { return f.Evidence == s.Evidence })
-		return passed || s.rank == inScript && p.CommandLineRead // no script passed it on
+		droppedByScript := s.rank == inScript && p.CommandLineRead
+		return passed || droppedByScript
 	})
 	return byRank(append(spec, seen...))
 }

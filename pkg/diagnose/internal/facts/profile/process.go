@@ -153,7 +153,8 @@ func (p *Profile) LastKill() (Kill, bool) {
 	for _, kill := range slices.Backward(killsByPod(p.Pod.Node)[p.Pod.UID]) {
 		if alone || slices.Contains(p.Container.IDs(), cgroup.ParsePath(kill.TaskMemcg).ContainerID) {
 			limit := cgroup.ParsePath(kill.OOMMemcg)
-			return newKill(*kill, len(kill.Tasks) > 0 && !kill.Truncated && (limit.ContainerID != "" || alone && limit.PodUID != "")), true
+			ownCgroup := limit.ContainerID != "" || (alone && limit.PodUID != "")
+			return newKill(*kill, len(kill.Tasks) > 0 && !kill.Truncated && ownCgroup), true
 		}
 	}
 	return Kill{}, false

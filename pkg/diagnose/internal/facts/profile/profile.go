@@ -104,7 +104,8 @@ func (p *Profile) recognize() {
 			break
 		}
 	}
-	if p.Program == "" || p.Runtime.Language && slices.Contains(p.Runtime.Programs, p.Program) {
+	onlyInterpreter := p.Runtime.Language && slices.Contains(p.Runtime.Programs, p.Program)
+	if p.Program == "" || onlyInterpreter {
 		for _, name := range program.Parse(slices.Concat(p.Container.Command, p.Container.Args)...).Programs {
 			if program.RowOf(name).Base() == p.Runtime.Name {
 				p.Program = name

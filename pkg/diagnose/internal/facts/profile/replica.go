@@ -62,10 +62,14 @@ func runningProfile(c *facts.Pod, container string) *Profile {
 // laterRun finds a container that restarted between the reading of its pod and of its node. Only in a pod with one container
 // can a cgroup that the status does not name be attributed.
 func laterRun(c *facts.Pod, k facts.Container) *Profile {
-	if c.Node.Name == "" || k.Status == nil || len(c.Containers()) > 1 || len(c.Object.Spec.EphemeralContainers) > 0 {
+	alone := len(c.Containers()) <= 1 && len(c.Object.Spec.EphemeralContainers) == 0
+	if c.Node.Name == "" || k.Status == nil || !alone {
 		return nil
 	}
-	later := slices.DeleteFunc(readProcesses(c, "", procs.Unlisted(c, k)), func(p Process) bool { return !p.commandRead || p.Runtime == "" && p.RSS < 8<<20 })
+	later := slices.DeleteFunc(readProcesses(c, "", procs.Unlisted(c, k)), func(p Process) bool {
+		mayBePause := p.Runtime == "" && p.RSS < 8<<20
+		return !p.commandRead || mayBePause
+	})
 	if len(later) == 0 {
 		return nil
 	}

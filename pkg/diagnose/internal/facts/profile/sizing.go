@@ -41,7 +41,11 @@ func (p *Profile) OfProcess(name string) *Profile {
 		runtime, own = all[i].Runtime, all[i].Program
 	}
 	isLargest := len(all) == 0 || all[0].Name == name
-	if runtime == "" && isLargest || runtime == p.Runtime.Name && (own == p.Program || program.RowOf(own).RunsOn == "") {
+	sameProgram := own == p.Program || program.RowOf(own).RunsOn == ""
+	if runtime == "" && isLargest {
+		return p
+	}
+	if runtime == p.Runtime.Name && sameProgram {
 		return p
 	}
 	other := &Profile{Pod: p.Pod, Container: p.Container, Runtime: program.Lookup(runtime), Program: own, Basis: ByProcess, Processes: p.Processes, Replica: p.Replica}
@@ -104,7 +108,8 @@ func (p *Profile) Memory() (Sizing, bool) {
 		if kill, _ := p.LastKill(); kill.Complete {
 			seen = max(seen, len(kill.Processes))
 		}
-		ok = (seen == 0 || seen >= parentAndTwo) && (s.Flag == nil || s.Flag.Number != 1)
+		oneConfigured := s.Flag != nil && s.Flag.Number == 1
+		ok = (seen == 0 || seen >= parentAndTwo) && !oneConfigured
 	}
 	return s, ok
 }
@@ -113,8 +118,10 @@ func (p *Profile) Memory() (Sizing, bool) {
 func (p *Profile) killedAtOnce() bool {
 	const enough, seconds = 192 << 20, 5 * time.Second
 	end := p.Container.End()
-	return end != nil && end.Reason == facts.ReasonOOMKilled && end.FinishedAt.Sub(end.StartedAt.Time) <= seconds &&
-		p.Container.Resources.Limits.Memory().Value() >= enough
+	if end == nil || end.Reason != facts.ReasonOOMKilled {
+		return false
+	}
+	return end.FinishedAt.Sub(end.StartedAt.Time) <= seconds && p.Container.Resources.Limits.Memory().Value() >= enough
 }
 
 // CPU is the setting that decides how many threads or workers run at once.
@@ -162,13 +169,14 @@ func (p *Profile) sizing(of func(program.Runtime) program.Sizer, node program.Fo
 			s.Follows = base.Memory.Follows
 		}
 	}
-	if s.Follows == program.Limit && node == program.NodeCPUs && p.Container.Resources.Limits.Cpu().IsZero() && p.Pod.Object.Spec.Resources == nil {
+	noCPULimit := p.Container.Resources.Limits.Cpu().IsZero() && p.Pod.Object.Spec.Resources == nil
+	if s.Follows == program.Limit && node == program.NodeCPUs && noCPULimit {
 		s.Follows = node
 	}
 	// A program has several pools of threads, but one heap and one number of workers, whichever flag sets them.
 	single := s.Role == program.HeapMax || s.Role == program.Workers
 	for _, f := range slices.Backward(p.Flags) {
-		if f.Name == s.Name || single && f.Role == s.Role {
+		if f.Name == s.Name || (single && f.Role == s.Role) {
 			if s.Flag, s.Because = &f, append(slices.Clip(s.Because), f.Evidence); !s.Script || f.Source != CommandLine {
 				s.Setting = f.Setting
 			}
@@ -188,7 +196,8 @@ func (s Sizing) present() uint64 {
 
 // ByNode reports whether the default follows the node's memory, CPUs or open-file limit, and no other value was seen.
 func (s Sizing) ByNode() bool {
-	return s.present() == 0 && (s.Follows == program.NodeMemory || s.Follows == program.NodeCPUs || s.Follows == program.OpenFiles)
+	followsNode := s.Follows == program.NodeMemory || s.Follows == program.NodeCPUs || s.Follows == program.OpenFiles
+	return s.present() == 0 && followsNode
 }
 
 // inFile reports whether advice should point to the configuration file.
@@ -225,7 +234,8 @@ func (s Sizing) Fit(limit uint64) (string, bool) {
 	if !s.counts {
 		amount = s.Amount(s.runtime, limit)
 	}
-	if amount == 0 || s.Waits || s.present() > 0 && s.present() <= amount {
+	smallEnough := s.present() > 0 && s.present() <= amount
+	if amount == 0 || s.Waits || smallEnough {
 		return "", false
 	}
 	return s.Spell(amount), true
@@ -235,6 +245,7 @@ func (s Sizing) Fit(limit uint64) (string, bool) {
 func (s Sizing) place() string {
 	row, _ := s.Profile.Row()
 	own := s.Profile.RowWith(s.Setting)
+	inRowOptions := own.Launcher != nil && len(row.Options) > 0
 	switch f := s.Flag; {
 	case f != nil && f.Source == Args:
 		return "the container's args"
@@ -242,7 +253,7 @@ func (s Sizing) place() string {
 		return "the container's env"
 	case f != nil && f.Source == Env:
 		return f.Variable
-	case own.Launcher != nil && len(row.Options) > 0 && (f == nil || row.RunsOn != ""):
+	case inRowOptions && (f == nil || row.RunsOn != ""):
 		return row.Options[0].Name
 	case f != nil:
 		return "the image's entrypoint"
@@ -268,7 +279,8 @@ func (s Sizing) Advice(limit uint64) string {
 	case s.inFile():
 		text = fmt.Sprintf("set '%s' in %s", row.AsLine(s.Setting, value), s.place())
 	}
-	if ok && s.present() == 0 && !s.ByNode() && s.Follows != program.Unbounded {
+	mayBeLower := s.present() == 0 && !s.ByNode() && s.Follows != program.Unbounded
+	if ok && mayBeLower {
 		text += ", if it is higher now"
 	}
 	if len(s.Companions) > 0 {
@@ -282,7 +294,8 @@ func (s Sizing) Alternative(limit uint64) string {
 	if row, _ := s.Profile.Row(); row.GrowsWith != "" && s.Role == program.HeapMax {
 		return fmt.Sprintf("%s's usage grows with %s.", s.Program, row.GrowsWith)
 	}
-	if _, ok := s.Fit(limit); !ok && !s.counts && s.Minimum > 0 && s.present() <= uint64(s.Minimum) && s.Role != program.HeapMax {
+	atMinimum := !s.counts && s.Minimum > 0 && s.present() <= uint64(s.Minimum)
+	if _, fits := s.Fit(limit); !fits && atMinimum && s.Role != program.HeapMax {
 		return fmt.Sprintf("%s's %s should not be lower than %s, which is too much for the present limit.", s.Program, s.Label(), check.Bytes(uint64(s.Minimum)))
 	}
 	return "or keep the limit, and " + s.Advice(limit) + "."

@@ -79,7 +79,8 @@ func (p *Profile) Activity() (Activity, bool) {
 			before, okBefore := parseSchedstat(first(file))
 			after, okAfter := parseSchedstat(fs.ReadFile(last, file))
 			tid, err := strconv.Atoi(task.Name())
-			if okBefore && okAfter && err == nil && after.Ran >= before.Ran && after.Waited >= before.Waited {
+			readTwice := okBefore && okAfter && err == nil
+			if readTwice && after.Ran >= before.Ran && after.Waited >= before.Waited {
 				a.Threads = append(a.Threads, Thread{process.PID, tid, after.Ran - before.Ran, after.Waited - before.Waited})
 			}
 		}

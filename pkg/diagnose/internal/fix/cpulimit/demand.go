@@ -37,7 +37,8 @@ func demandOf(c *facts.Pod, m cputime.Measurement) demand {
 		return d
 	}
 	// The pod's and the container's quota each count only their own part of the wait; cpu.stat.local has both.
-	if local, ok := c.GrowthOf(k.Own().Group, facts.LocalThrottled); ok && m.Sampled() && m.Throttled > 0 && local.Usec > m.ThrottledUsec {
+	throttledInSample := m.Sampled() && m.Throttled > 0
+	if local, ok := c.GrowthOf(k.Own().Group, facts.LocalThrottled); ok && throttledInSample && local.Usec > m.ThrottledUsec {
 		d.ThrottledUsec, d.MeanStallUsec = local.Usec, float64(local.Usec)/float64(m.Throttled)
 	}
 	if a, ok := profile.Of(c, k.Container).Activity(); ok {
@@ -119,11 +120,13 @@ func (d demand) fewerThreads() (pool threadPool, fits int, ok bool) {
 	const headroom = 0.8
 	fits = max(int(min(d.Limit(), 1<<16)), 1)
 	n, _ := d.atOnce()
-	if d.Steady() || n < max(2*fits, fits+2) || !d.HasUsage || d.used() > headroom*float64(fits) {
+	workFits := d.HasUsage && d.used() <= headroom*float64(fits)
+	if d.Steady() || n < max(2*fits, fits+2) || !workFits {
 		return threadPool{}, 0, false
 	}
 	pool, ok = d.threads.poolAbove(fits, n, d.cpus)
-	return pool, fits, ok && (d.Limit() >= 1 || n > ordinaryStep && pool.condition == "")
+	knownLargePool := n > ordinaryStep && pool.condition == ""
+	return pool, fits, ok && (d.Limit() >= 1 || knownLargePool)
 }
 
 // Keys of the causes, for scan and JSON.
@@ -147,7 +150,7 @@ func (d demand) cause() cause {
 		threads += " (" + pool.origin + ")"
 	} else if p, ok := d.threads.poolAbove(int(math.Ceil(min(d.Limit(), 1<<16))), 0, d.cpus); ok && n > 1 {
 		threads += " (" + p.origin + ")"
-	} else if busy := d.busyThreads; busy >= ordinaryStep && (busy == d.cpus || busy == d.cpus+1) && float64(d.cpus) > d.Limit() {
+	} else if d.threadPerCPU() {
 		threads += " (most likely one for each of the node's CPUs)"
 	}
 	if n == d.cpus && n > 1 && d.threads.Parallel() != n {
@@ -180,4 +183,10 @@ func (d demand) cause() cause {
 		return cause{bursts, "Bursts. One thread spends " + lasts + ".", sure}
 	}
 	return cause{bursts, fmt.Sprintf("Bursts. %s run at once and spend %s.", threads, lasts), sure}
+}
+
+// threadPerCPU reports whether the busy threads are as many as the usable CPUs, with or without a main thread.
+func (d demand) threadPerCPU() bool {
+	matches := d.busyThreads == d.cpus || d.busyThreads == d.cpus+1
+	return d.busyThreads >= ordinaryStep && matches && float64(d.cpus) > d.Limit()
 }

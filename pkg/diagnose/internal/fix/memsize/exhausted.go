@@ -76,11 +76,13 @@ func ceilingOf(p *profile.Profile, log profile.Log, limit uint64) ceiling {
 	lastGC := uint64(min(gc.Numbers["usedMiB"], largest/Mi)) * Mi
 	if known && heap.Flag != nil {
 		// A heap that ended at about that size shows that nothing overrides the flag.
-		h.observed = h.observed || lastGC >= heap.Bytes/4*3 && lastGC <= heap.Bytes/4*5
+		endedAtFlag := lastGC >= heap.Bytes/4*3 && lastGC <= heap.Bytes/4*5
+		h.observed = h.observed || endedAtFlag
 		h.text, h.because = fmt.Sprintf("%s (%s)", Text(heap.Bytes), strings.TrimSuffix(Source(*heap.Flag), ",")), []report.Evidence{heap.Flag.Evidence}
 		// A heap of that size was never filled, so the unread command line sets a smaller one.
 		overridable := heap.Flag.Source == profile.Env && heap.Flag.Form != program.Variable && heap.Flag.Variable != javaOverride
-		if overridable && !h.observed && !p.CommandLineRead && measured && peak.Bytes < heap.Bytes/2 {
+		unconfirmed, neverFilled := !h.observed && !p.CommandLineRead, measured && peak.Bytes < heap.Bytes/2
+		if overridable && unconfirmed && neverFilled {
 			h.text = fmt.Sprintf("under %s, the peak usage, so a flag in the image most likely overrides %s", Text(peak.Bytes), Source(*heap.Flag))
 			h.Bytes, h.because, h.overridden = peak.Bytes, append(h.because, peak.Because...), true
 		}
@@ -114,7 +116,8 @@ func ceilingOf(p *profile.Profile, log profile.Log, limit uint64) ceiling {
 // heapFull gives the heap what the limit has to spare. Only if that is too little does the limit rise too.
 func heapFull(p *profile.Profile, log profile.Log, limit uint64) (Advice, bool) {
 	runtime, now := p.Runtime.Name, ceilingOf(p, log, limit)
-	if now.Bytes == 0 || limit == 0 && now.Flag == nil { // without a limit, the default depends on the node
+	followsNode := limit == 0 && now.Flag == nil
+	if now.Bytes == 0 || followsNode {
 		return Advice{}, false
 	}
 	if now.unread {
@@ -139,7 +142,8 @@ func heapFull(p *profile.Profile, log profile.Log, limit uint64) (Advice, bool) 
 			a.Arithmetic = fmt.Sprintf("heap %s + %s for %s = limit %s", Text(heap), Text(raised-heap), p.Runtime.OffHeap, Text(raised))
 		}
 	}
-	if runtime == program.DotNet && now.Flag == nil || now.Flag != nil && now.Flag.Computed && raised > 0 {
+	dotNetDefault, computed := runtime == program.DotNet && now.Flag == nil, now.Flag != nil && now.Flag.Computed
+	if dotNetDefault || (computed && raised > 0) {
 		raised, a.Arithmetic = StepOn(p.Pod, limit), ""
 		a.Remedies = []report.Remedy{fix.Configure(p.Pod, fmt.Sprintf("Raise limits.memory to %s. The heap grows with it.", Quantity(raised)), change.Resources{Container: p.Container.Name, Own: Resources(p.Container.Resources, raised)})}
 	} else {
@@ -166,11 +170,12 @@ func largerHeap(p *profile.Profile, now ceiling, heap uint64, goal string, limit
 		edit = setOptions(p, "JAVA_TOOL_OPTIONS", nil, Option{percent, fmt.Sprintf("%d.0", (heap*100+Mi)/max(raised, limit))})
 	}
 	instead := uint64(0)
-	if now.FollowsLimit() || now.Flag == nil && p.Runtime.HeapPercent > 0 {
+	if now.FollowsLimit() || (now.Flag == nil && p.Runtime.HeapPercent > 0) {
 		instead = max(2*min(limit, largest), Gi) // the default heap is about the same under all smaller limits
 	}
 	remedies := edit.OrRaise(edit.Remedy(goal, raised), instead)
-	if !now.observed && now.Flag == nil && !now.hidden && !misplaced {
+	assumedDefault := !now.observed && now.Flag == nil && !now.hidden
+	if assumedDefault && !misplaced {
 		remedies[0].Warn(report.CautionPrecondition, fmt.Sprintf("If the image passes %s, raise that instead.", setting.Name))
 	}
 	return remedies
@@ -193,7 +198,8 @@ func FindHeap(p *profile.Profile) report.Remedy {
 		command = append(command, o.Name)
 	}
 	for _, s := range p.Runtime.Settings {
-		if s.Form == program.Variable && (s.Role == program.HeapMax || s.Role == program.HeapPercent) && !s.Script {
+		sizesHeap := s.Role == program.HeapMax || s.Role == program.HeapPercent
+		if s.Form == program.Variable && sizesHeap && !s.Script {
 			command = append(command, s.Name)
 		}
 	}

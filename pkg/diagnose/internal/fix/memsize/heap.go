@@ -58,9 +58,11 @@ func companions(p *profile.Profile, s program.Setting, now, size uint64) []Optio
 	for _, name := range s.Companions {
 		companion, _ := program.Named(name)
 		f, seen := p.Flag(companion.Role)
-		follows := p.Owner().EqualCompanions || seen && (f.Bytes > size || f.Bytes == now)
-		mayBeLarger := !p.CommandLineRead && (now == 0 || size <= now) || !seen && p.HiddenOptions() && (now == 0 || size < now)
-		if follows || mayBeLarger {
+		tooLargeOrEqual := seen && (f.Bytes > size || f.Bytes == now)
+		mayBeOnCommandLine := !p.CommandLineRead && (now == 0 || size <= now)
+		hidden := !seen && p.HiddenOptions()
+		mayBeLarger := mayBeOnCommandLine || (hidden && (now == 0 || size < now))
+		if p.Owner().EqualCompanions || tooLargeOrEqual || mayBeLarger {
 			out = append(out, Sized(companion, size))
 		}
 	}
@@ -77,7 +79,7 @@ func setJVM(p *profile.Profile, now *profile.Flag, replaced []program.Role, opti
 		// The command line beats the variables that the JVM reads by itself, but not those that a start script puts there.
 		o, _ := program.OptionsNamed(now.Variable)
 		_, complete := wordsOf(p, now.Variable)
-		if wins := p.CommandLineKnown() || o.Script; wins && complete || o.Overrides {
+		if wins := p.CommandLineKnown() || o.Script; (wins && complete) || o.Overrides {
 			return setOptions(p, now.Variable, replaced, options...)
 		}
 	}

@@ -80,7 +80,7 @@ func Raise(c *facts.Pod, k facts.Container, podLevel bool, need Need) (report.Re
 	amounts := Resources(now, want)
 	if t := c.Template(k.Name); t != nil && !podLevel {
 		// A guess is no better than the higher limit that someone has already chosen.
-		if chosen := Bytes(t.Resources.Limits); chosen >= want || guess && chosen >= limit/2*3 {
+		if chosen := Bytes(t.Resources.Limits); chosen >= want || (guess && chosen >= limit/2*3) {
 			amounts = corev1.ResourceRequirements{Limits: corev1.ResourceList{corev1.ResourceMemory: *Quantity(min(want, chosen))}}
 		}
 	}
@@ -107,7 +107,10 @@ func healthyReplicas(c *facts.Pod, container string, stored Replicas) Replicas {
 			}
 			peak, err := g.Group.MemoryPeak()
 			events, errEvents := g.Group.MemoryEvents()
-			if reached, ok := events.Max(); err == nil && errEvents == nil && ok && reached == 0 {
+			if err != nil || errEvents != nil {
+				continue
+			}
+			if reached, counted := events.Max(); counted && reached == 0 {
 				read = Replicas{read.Count + 1, max(read.Peak, peak)}
 			}
 		}

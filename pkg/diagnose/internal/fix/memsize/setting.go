@@ -60,10 +60,12 @@ func Source(f profile.Flag) string {
 func Set(p *profile.Profile, options ...Option) Edit {
 	s := options[0]
 	e := Edit{profile: p, options: options}
-	switch f, seen := p.Flag(s.Role); {
+	f, seen := p.Flag(s.Role)
+	envDecides := !seen || f.Source == profile.Env || s.Script
+	switch {
 	case seen && f.Source == profile.Args:
 		e.where = "the container's args"
-	case s.Form == program.Variable && (!seen || f.Source == profile.Env || s.Script):
+	case s.Form == program.Variable && envDecides:
 		e.where, e.cautions, e.withheld = "the container's env", p.Overwrites(s.Name), len(options) > 1 || !p.CanSet(s.Setting)
 		if !e.withheld {
 			e.env = []corev1.EnvVar{{Name: s.Name, Value: s.Value}}
@@ -175,7 +177,8 @@ func (e Edit) Remedy(goal string, limit uint64) report.Remedy {
 func (e Edit) OrRaise(fix report.Remedy, limit uint64) []report.Remedy {
 	c, k := e.profile.Pod, e.profile.Container
 	node := Allocatable(c)
-	if !e.withheld || len(fix.Steps) > 0 || limit <= Bytes(k.Resources.Limits) || node > 0 && limit > node {
+	lacksCommand, tooLarge := e.withheld && len(fix.Steps) == 0, node > 0 && limit > node
+	if !lacksCommand || limit <= Bytes(k.Resources.Limits) || tooLarge {
 		return []report.Remedy{fix}
 	}
 	raise, ok := Raise(c, k, false, Need{Limit: limit, Why: fmt.Sprintf("or keep the limit, and set %s.", e.advice())})

@@ -20,9 +20,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// limitFromBareKill takes the limit from a "Killed process" line that stands alone,
-// as grep leaves it and the kernel prints it after many reports. It names no cgroup,
-// but says whether some cgroup's limit was met or the node's memory ran out.
+// limitFromBareKill takes the limit from a "Killed process" line without its OOM report, as left by grep or by the kernel's rate
+// limit. The line names no cgroup, but shows whether a cgroup's limit was hit or the node ran out of memory.
 func limitFromBareKill(c *facts.Pod, e oomEvidence, v *oomVerdict) bool {
 	end := v.container.End()
 	if end == nil {
@@ -66,16 +65,20 @@ func limitFromBareKill(c *facts.Pod, e oomEvidence, v *oomVerdict) bool {
 	return true
 }
 
-// killedEarlier is the last kill without a cgroup that most likely ended a run of the container before its last one, whose end
-// the status no longer shows.
+// killedEarlier returns the last kill without a cgroup that most likely terminated an earlier run, which the status no longer shows.
 func killedEarlier(c *facts.Pod, k facts.Container) (loneKill, report.Confidence, bool) {
 	end := k.End()
-	if c.GroupsErr == nil || end == nil || k.Status.RestartCount == 0 || end.Reason == facts.ReasonOOMKilled || end.ExitCode == exits.SIGKILL {
+	if c.GroupsErr == nil || end == nil || k.Status.RestartCount == 0 {
+		return loneKill{}, "", false
+	}
+	if end.Reason == facts.ReasonOOMKilled || end.ExitCode == exits.SIGKILL {
 		return loneKill{}, "", false
 	}
 	for _, kill := range slices.Backward(oomOf(c).lone) {
 		at := kill.Time
-		if at.HasWall && (at.Wall.Before(c.Object.CreationTimestamp.Time) || !end.StartedAt.IsZero() && at.Wall.After(end.FinishedAt.Time)) || !mayHaveFilled(c, kill.Kill, k) {
+		afterLastRun := !end.StartedAt.IsZero() && at.Wall.After(end.FinishedAt.Time)
+		outsideRuns := at.HasWall && (at.Wall.Before(c.Object.CreationTimestamp.Time) || afterLastRun)
+		if outsideRuns || !mayHaveFilled(c, kill.Kill, k) {
 			continue
 		}
 		s := signsOf(c.Object, c.Node, k, kill.Kill)
@@ -90,7 +93,7 @@ func killedEarlier(c *facts.Pod, k facts.Container) (loneKill, report.Confidence
 	return loneKill{}, "", false
 }
 
-// mayHaveFilled says whether a victim can have held what it did within the container's limit, if a limit was met.
+// mayHaveFilled reports whether the victim's memory fits in the container's limit. It is always true for a node OOM.
 func mayHaveFilled(c *facts.Pod, kill kernlog.Kill, k facts.Container) bool {
 	if kill.Global {
 		return true
@@ -102,8 +105,7 @@ func mayHaveFilled(c *facts.Pod, kill kernlog.Kill, k facts.Container) bool {
 	return limited && (len(kill.Victims) == 0 || kill.Victims[0].AnonRSSKB <= limit>>10)
 }
 
-// loneKill is a kill of which nothing names the victim's cgroup: a line of the kernel log that stands alone, or one
-// that node-problem-detector made an event of.
+// loneKill is a kill whose victim's cgroup is unknown: a single line of the kernel log, or an event of node-problem-detector.
 type loneKill struct {
 	kernlog.Kill
 	event *corev1.Event
@@ -111,8 +113,8 @@ type loneKill struct {
 
 func isBare(k kernlog.Kill) bool { return victimGroup(k) == "" }
 
-// victimGroup is the cgroup that the victim was in or below, "" where the log does not tell. Who dies at the limit of a pod or
-// a container is of that one, which helps where the line that names the victim's own is cut off.
+// victimGroup is the victim's cgroup or one of its ancestors, "" if the log has none. The cgroup of the limit serves where the line
+// with the victim's own is truncated.
 func victimGroup(k kernlog.Kill) string {
 	for _, group := range []string{k.TaskMemcg, k.GroupKill, k.OOMMemcg} {
 		if cgroup.ParsePath(group).PodUID != "" {
@@ -148,7 +150,7 @@ var loneKills = facts.OfNode(func(n *facts.Node) []loneKill {
 	return eventKills(n)
 })
 
-// eventKills reads the kernel's lines that node-problem-detector makes events of, by its own rules and by usual ones of others.
+// eventKills parses the kernel lines in node-problem-detector's events, under its default reason and a common custom one.
 func eventKills(n *facts.Node) []loneKill {
 	var out []loneKill
 	for _, e := range n.EventsOf(n.IsNodeEvent, "OOMKilling", "PodOOMKilling") {
@@ -173,17 +175,18 @@ func lastBareKill(e oomEvidence) (report.Evidence, bool) {
 	return last.quote("latest kill: a cgroup limit was reached; the log does not name the pod"), true
 }
 
-// UntiedKill tells of the last kill that the log ties to no pod, where it can have been of this one and no counter excludes that.
+// UntiedKill returns the last kill that the log attributes to no pod, if it may have been in this pod and no counter excludes that.
 func UntiedKill(c *facts.Pod) (report.Figure, report.Evidence, bool) {
 	if c.GroupsErr == nil || c.Node.Name == "" {
 		return report.Figure{}, report.Evidence{}, false
 	}
 	lone := oomOf(c).lone
-	for _, k := range slices.Backward(lone[max(0, len(lone)-mostNamed):]) {
+	for _, k := range slices.Backward(lone[max(0, len(lone)-maxAttributed):]) {
 		fits := slices.ContainsFunc(c.Containers(), func(in facts.Container) bool {
 			return (k.Constraint != kernlog.ConstraintMemcg || mayHaveFilled(c, k.Kill, in)) && signsOf(c.Object, c.Node, in, k.Kill).scored != facts.No
 		})
-		if !fits || k.Time.HasWall && (k.Time.Wall.Before(c.Object.CreationTimestamp.Time) || c.At.Sub(k.Time.Wall) > 24*time.Hour) || endedAnother(c, k.Kill) {
+		tooOld := k.Time.HasWall && (k.Time.Wall.Before(c.Object.CreationTimestamp.Time) || c.At.Sub(k.Time.Wall) > 24*time.Hour)
+		if !fits || tooOld || matchesOtherExit(c, k.Kill) {
 			continue
 		}
 		text := "the kernel OOM-killed " + victimName(k.Kill)
@@ -195,9 +198,8 @@ func UntiedKill(c *facts.Pod) (report.Figure, report.Evidence, bool) {
 	return report.Figure{}, report.Evidence{}, false
 }
 
-// mayHaveEnded says whether a kill without a cgroup fits the end of a container: in
-// time to the second or so, or in time and by the oom_score_adj that the kubelet gave
-// it, which a process may change.
+// mayHaveEnded reports whether a kill without a cgroup matches a container's exit: within two seconds, or less closely but with the
+// oom_score_adj that the kubelet assigned.
 func mayHaveEnded(c *facts.Pod, kill kernlog.Kill, k facts.Container, end *corev1.ContainerStateTerminated) bool {
 	if kill.Time.HasWall && !end.FinishedAt.IsZero() {
 		apart := check.Absolute(end.FinishedAt.Sub(kill.Time.Wall))
@@ -216,15 +218,18 @@ func mayHaveEnded(c *facts.Pod, kill kernlog.Kill, k facts.Container, end *corev
 	return err == nil && adj == kill.Victims[0].OOMScoreAdj
 }
 
-// onlyCandidate says whether a kill at a time that is not known can have been of this container, which ended by SIGKILL, and of no other
-// of the node that is known to have ended so.
+// onlyCandidate reports whether a kill without a timestamp fits this container, and no other on the node exited by SIGKILL.
 func onlyCandidate(c *facts.Pod, kill kernlog.Kill, k facts.Container, end *corev1.ContainerStateTerminated) bool {
-	if kill.Time.HasWall || end.ExitCode != exits.SIGKILL || !mayHaveFilled(c, kill, k) || signsOf(c.Object, c.Node, k, kill).scored == facts.No {
+	if kill.Time.HasWall || end.ExitCode != exits.SIGKILL {
+		return false
+	}
+	if !mayHaveFilled(c, kill, k) || signsOf(c.Object, c.Node, k, kill).scored == facts.No {
 		return false
 	}
 	for i := range c.Pods {
 		for _, other := range facts.ContainersOf(&c.Pods[i]) {
-			if last := other.End(); last != nil && last.ExitCode == exits.SIGKILL && (c.Pods[i].UID != c.Object.UID || other.Name != k.Name) {
+			itself := c.Pods[i].UID == c.Object.UID && other.Name == k.Name
+			if last := other.End(); last != nil && last.ExitCode == exits.SIGKILL && !itself {
 				return false
 			}
 		}
@@ -232,9 +237,8 @@ func onlyCandidate(c *facts.Pod, kill kernlog.Kill, k facts.Container, end *core
 	return true
 }
 
-// endedWithBareKill says whether a container ended by SIGKILL when the log has a kill without a
-// cgroup, of a process with its oom_score_adj if the line has one, and nothing else is known to
-// have ended it. Where the pod's counters were read, they tell.
+// endedWithBareKill reports whether a container's SIGKILL matches a kill without a cgroup, and has no other known cause. It is false
+// if the pod's counters were read, because they decide.
 func endedWithBareKill(c *facts.Pod, k facts.Container, end *corev1.ContainerStateTerminated) bool {
 	e := oomOf(c)
 	if _, counted := e.Slice.InTree("oom_kill"); counted || end.ExitCode != exits.SIGKILL {
@@ -242,7 +246,11 @@ func endedWithBareKill(c *facts.Pod, k facts.Container, end *corev1.ContainerSta
 	}
 	fits := slices.ContainsFunc(e.lone, func(kill loneKill) bool {
 		s := signsOf(c.Object, c.Node, k, kill.Kill)
-		return onlyCandidate(c, kill.Kill, k, end) || mayHaveEnded(c, kill.Kill, k, end) && s.scored != facts.No && (kill.Time.HasWall || s.strong())
+		if onlyCandidate(c, kill.Kill, k, end) {
+			return true
+		}
+		corroborated := kill.Time.HasWall || s.strong()
+		return mayHaveEnded(c, kill.Kill, k, end) && s.scored != facts.No && corroborated
 	})
 	if !fits {
 		return false
@@ -251,8 +259,8 @@ func endedWithBareKill(c *facts.Pod, k facts.Container, end *corev1.ContainerSta
 	return !found || !cause.sure
 }
 
-// ownBareKill is the last kill without a cgroup that may have been in a container which runs on, and
-// how sure that is.
+// ownBareKill returns the last kill without a cgroup that may have been in a container that is still running, with the reason and
+// the confidence.
 func ownBareKill(c *facts.Pod, k facts.Container) (loneKill, string, report.Confidence, bool) {
 	e := oomOf(c)
 	if c.GroupsErr == nil || !k.Running() {
@@ -262,8 +270,8 @@ func ownBareKill(c *facts.Pod, k facts.Container) (loneKill, string, report.Conf
 	var why string
 	sure := report.Confidence("")
 	for _, kill := range slices.Backward(e.lone) {
-		// Of those that were killed together the largest says most.
-		if sure != "" && (!within(kill.Kill, last.Kill, 2*time.Second) || heldBy(kill.Kill) <= heldBy(last.Kill)) {
+		// Of processes that were killed together, the largest is the best evidence.
+		if sure != "" && (!within(kill.Kill, last.Kill, 2*time.Second) || victimBytes(kill.Kill) <= victimBytes(last.Kill)) {
 			continue
 		}
 		switch {
@@ -276,7 +284,8 @@ func ownBareKill(c *facts.Pod, k facts.Container) (loneKill, string, report.Conf
 		}
 		s := signsOf(c.Object, c.Node, k, kill.Kill)
 		s.named = s.named || slices.ContainsFunc(procs.Of(c, k), func(p cgroup.Process) bool { return p.Name == kill.Task })
-		if !s.strong() && !s.sized || s.scored == facts.No && !s.named || endedAnother(c, kill.Kill) {
+		unsupported, contradicted := !s.strong() && !s.sized, s.scored == facts.No && !s.named
+		if unsupported || contradicted || matchesOtherExit(c, kill.Kill) {
 			continue
 		}
 		last, why, sure = kill, "the process name matches the container's program", report.Possible
@@ -287,16 +296,17 @@ func ownBareKill(c *facts.Pod, k facts.Container) (loneKill, string, report.Conf
 			why = "the process had the oom_score_adj that the kubelet assigned to the container"
 		}
 		// At a limit the largest process dies: a small one is of this container only if it has very many.
-		small := !kill.Global && heldBy(kill.Kill) > 0 && heldBy(kill.Kill) < uint64(k.Resources.Limits.Memory().Value())/50
-		if s.strong() && kill.Time.HasWall && !small && !othersFit(c, kill.Kill, s) {
+		small := !kill.Global && victimBytes(kill.Kill) > 0 && victimBytes(kill.Kill) < uint64(k.Resources.Limits.Memory().Value())/50
+		wellMatched := s.strong() && kill.Time.HasWall && !small
+		if wellMatched && !othersFit(c, kill.Kill, s) {
 			sure = report.Likely
 		}
 	}
 	return last, why, sure, sure != ""
 }
 
-// heldBy is the resident memory of the processes that were killed, in bytes.
-func heldBy(k kernlog.Kill) uint64 {
+// victimBytes is the resident memory of the processes that were killed, in bytes.
+func victimBytes(k kernlog.Kill) uint64 {
 	var kb uint64
 	for _, victim := range k.Victims {
 		kb += min(victim.AnonRSSKB, 1<<40) + min(victim.ShmemRSSKB, 1<<40)
@@ -308,8 +318,7 @@ func within(a, b kernlog.Kill, d time.Duration) bool {
 	return a.Time.HasWall && b.Time.HasWall && check.Absolute(a.Time.Wall.Sub(b.Time.Wall)) <= d
 }
 
-// victimByLine speaks of a container that most likely lost a process and runs on, by a line alone that
-// names no cgroup.
+// victimByLine reports a running container that most likely lost a process, judging by a log line without a cgroup.
 func victimByLine(c *facts.Pod, k facts.Container) (report.Finding, bool) {
 	kill, why, sure, ok := ownBareKill(c, k)
 	if !ok {

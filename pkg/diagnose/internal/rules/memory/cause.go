@@ -45,10 +45,10 @@ type cause struct {
 	reason report.Reason
 	// text is the answer's Cause line.
 	text, shortFix, arithmetic string
-	// most is the highest confidence in the cause, whatever that in the kill. It is "" for a cause that was measured.
-	most     report.Confidence
-	because  []report.Evidence
-	remedies []report.Remedy
+	// confidence is the highest confidence in the cause, whatever that in the kill. It is "" for a cause that was measured.
+	confidence report.Confidence
+	because    []report.Evidence
+	remedies   []report.Remedy
 }
 
 // provenIf is the confidence in a cause that the evidence fits, and for which it may exclude the others.
@@ -74,7 +74,7 @@ func (u full) cause() cause {
 	why := u.firstCause()
 	if text, because, ok := memsize.Misplaced(u.Profile); ok && !u.podLevel {
 		if why.text == "" {
-			why.most = report.Possible // the flag says nothing of what filled the limit
+			why.confidence = report.Possible // the flag says nothing of what filled the limit
 		} else {
 			why.text += ". "
 		}
@@ -96,8 +96,8 @@ func (u full) firstCause() cause {
 	return unknownDemand(u)
 }
 
-// mostFigures is how many a finding may have.
-const mostFigures = 4
+// maxFigures is the most figures that a finding may have.
+const maxFigures = 4
 
 // describe adds the cause to a finding, below its first figure if that is a measurement.
 func (why cause) describe(f *report.Finding) {
@@ -105,7 +105,7 @@ func (why cause) describe(f *report.Finding) {
 		f.Reason, f.ShortFix = why.reason, why.shortFix
 	}
 	if why.reason != "" || why.text != "" {
-		f.CapCause(cmp.Or(why.most, report.Proven))
+		f.CapCause(cmp.Or(why.confidence, report.Proven))
 	}
 	if why.text != "" {
 		at := 0
@@ -113,8 +113,8 @@ func (why cause) describe(f *report.Finding) {
 			at = 1
 		}
 		f.Figures = slices.Insert(f.Figures, at, report.FigureCause.Row(why.text))
-		if len(f.Figures) > mostFigures {
-			f.Figures = report.Figures(f.Figures).Top(mostFigures)
+		if len(f.Figures) > maxFigures {
+			f.Figures = report.Figures(f.Figures).Top(maxFigures)
 		}
 	}
 	f.Because = check.Dedupe(append(f.Because, why.because...))
@@ -157,16 +157,21 @@ const startup = time.Minute
 // neverReady is the evidence of a kill during startup: the killed run never passed its readiness or startup probe.
 func (u full) neverReady() bool {
 	k := u.Container
-	if u.life == 0 || k.ReadinessProbe == nil && k.StartupProbe == nil || len(u.Pod.Object.Spec.Containers) != 1 || k.End() == nil {
+	probed := k.ReadinessProbe != nil || k.StartupProbe != nil
+	if u.life == 0 || !probed {
+		return false
+	}
+	if len(u.Pod.Object.Spec.Containers) != 1 || k.End() == nil {
 		return false
 	}
 	return slices.ContainsFunc(u.Pod.Object.Status.Conditions, func(cond corev1.PodCondition) bool {
-		return cond.Type == corev1.ContainersReady && cond.Status == corev1.ConditionFalse && !cond.LastTransitionTime.IsZero() && !cond.LastTransitionTime.After(k.End().StartedAt.Time)
+		unready := cond.Type == corev1.ContainersReady && cond.Status == corev1.ConditionFalse
+		return unready && !cond.LastTransitionTime.IsZero() && !cond.LastTransitionTime.After(k.End().StartedAt.Time)
 	})
 }
 
 // shortRun reports whether the killed run may still have been starting. That is a reason for caution, not evidence of a start.
-func (u full) shortRun() bool { return u.life > 0 && u.life < startup || u.neverReady() }
+func (u full) shortRun() bool { return (u.life > 0 && u.life < startup) || u.neverReady() }
 
 // raise is the fix that sets a higher limit.
 func (u full) raise(need memsize.Need) []report.Remedy {
@@ -176,7 +181,7 @@ func (u full) raise(need memsize.Need) []report.Remedy {
 	return []report.Remedy{{Summary: "Raise limits.memory or reduce memory usage."}}
 }
 
-// step is the limit of that generous step, for a text that offers it as the alternative.
+// step is the next limit to try, as text.
 func (u full) step() string { return memsize.Quantity(memsize.StepOn(u.Pod, u.limit)).String() }
 
 // warned gives the first remedy the risk of its numbers.
@@ -198,7 +203,7 @@ func (u full) more(advice string) memsize.Need {
 	return need
 }
 
-// experiment is one raise that tells bounded from unbounded growth. It is empty if no higher limit can be set.
+// experiment is one raise that distinguishes bounded from unbounded growth. It is empty if no higher limit can be set.
 func (u full) experiment(bounded, find string) []report.Remedy {
 	r, ok := memsize.Raise(u.Pod, u.Container, u.podLevel, memsize.Need{Why: fmt.Sprintf(
 		"do this once, as a test. If verify reports fixed, %s. If usage keeps growing, it is a leak that no limit fixes: %s.", bounded, find)})
@@ -220,27 +225,28 @@ func unknownDemand(u full) cause {
 	case u.podLevel:
 		return why
 	case named && u.Pod.VirtualMachine() != "" && strings.HasPrefix(u.name(), "qemu"):
-		why.text, why.most = "The limit is the guest's memory plus a fixed overhead, and QEMU most likely needs more overhead", report.Likely
+		why.text, why.confidence = "The limit is the guest's memory plus a fixed overhead, and QEMU most likely needs more overhead", report.Likely
 	case u.neverReady():
 		// A pod that was never ready also fits a leak, or load that arrives at once.
-		why.text, why.most = needs+" at startup: it never became ready", report.Likely
-	case u.life > 0 && flat && u.life < time.Hour && (!u.shortRun() || u.trend.Age > u.life) && !u.finishes():
+		why.text, why.confidence = needs+" at startup: it never became ready", report.Likely
+	case flat && u.mayBeSpike():
 		why.text, why.because = fmt.Sprintf("Most likely a spike: between kills, usage is flat at %s", memsize.Text(u.trend.Now)), u.trend.Because
-		why.most = report.Likely
+		why.confidence = report.Likely
 	case u.life >= 24*time.Hour && !u.finishes():
-		why.text, why.most = "An occasional spike or a slow leak", report.Possible
+		why.text, why.confidence = "An occasional spike or a slow leak", report.Possible
 	case u.shortRun():
-		why.text, why.most = fmt.Sprintf("%s: it was killed %s after it started", needs, check.Lasted(u.life)), report.Likely
+		why.text, why.confidence = fmt.Sprintf("%s: it was killed %s after it started", needs, check.Lasted(u.life)), report.Likely
 	case named:
-		why.text, why.most = needs, report.Likely
+		why.text, why.confidence = needs, report.Likely
 	}
 	if others, ok := u.severalHolders(); ok {
-		why.text, why.most = others, report.Likely
+		why.text, why.confidence = others, report.Likely
 	}
 	if hint, ok := u.reservedByNode(); ok && why.text != "" {
 		why.text += ". " + hint
 	}
-	if u.life > 0 && !u.finishes() && !u.neverReady() && !flat {
+	servedBeforeKill := u.life > 0 && !u.finishes() && !u.neverReady()
+	if servedBeforeKill && !flat {
 		why.remedies = warned(why.remedies, "If usage keeps growing afterwards, it is a leak, which no limit fixes.")
 	}
 	if goLimit, ok := u.goLimit(); ok {
@@ -252,5 +258,14 @@ func unknownDemand(u full) cause {
 // finishes reports whether the container runs to completion, so that its growth ends with its input.
 func (u full) finishes() bool {
 	policy := u.Pod.Object.Spec.RestartPolicy
-	return !u.Container.Sidecar && (u.Container.Init || policy == corev1.RestartPolicyNever || policy == corev1.RestartPolicyOnFailure)
+	inBatchPod := policy == corev1.RestartPolicyNever || policy == corev1.RestartPolicyOnFailure
+	return !u.Container.Sidecar && (u.Container.Init || inBatchPod)
+}
+
+// mayBeSpike reports whether a server was killed within its first hour, but not while it was starting.
+func (u full) mayBeSpike() bool {
+	if u.life <= 0 || u.life >= time.Hour || u.finishes() {
+		return false
+	}
+	return !u.shortRun() || u.trend.Age > u.life
 }

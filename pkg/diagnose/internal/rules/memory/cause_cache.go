@@ -21,7 +21,9 @@ import (
 func memoryVolume(u full) (cause, bool) {
 	v, ok := fullestVolume(u.Pod)
 	mapped := slices.ContainsFunc(u.processes, func(p profile.Process) bool { return p.Shmem > u.fill.shmem/2 })
-	if used, measured := volumeUse(u.Pod, v.Name); !ok || u.fill.largest() != shmemMember || mapped && (!measured || used < u.fill.shmem/2) {
+	used, measured := volumeUse(u.Pod, v.Name)
+	sharedSegment := mapped && (!measured || used < u.fill.shmem/2)
+	if !ok || u.fill.largest() != shmemMember || sharedSegment {
 		return cause{}, false
 	}
 	why := cause{reason: reasonVolumeFull, because: volumeEvidence(u.Pod),
@@ -59,7 +61,7 @@ func volumeFix(c *facts.Pod, k facts.Container, v corev1.Volume, limit uint64) (
 	if v.EmptyDir.SizeLimit != nil {
 		size = uint64(max(v.EmptyDir.SizeLimit.Value(), 0))
 	}
-	if size > 0 && size < limit || atDevShm(c, v) {
+	if belowLimit := size > 0 && size < limit; belowLimit || atDevShm(c, v) {
 		var need memsize.Need
 		if size > 0 {
 			need = memsize.Need{Limit: limit + size, Why: fmt.Sprintf("that adds the volume's sizeLimit of %s.", v.EmptyDir.SizeLimit)}
@@ -78,10 +80,14 @@ func sharedBuffers(u full) (cause, bool) {
 	flag, seen := u.Flag(program.SharedBuffers)
 	fits := memsize.RoundDown(u.limit / 4)
 	filled := u.fill.largest() == shmemMember
-	if u.Runtime.Name != program.PostgreSQL || fits == 0 || seen && flag.Bytes <= u.limit/2 || !filled && (!seen || u.fill.total > 0) {
+	if u.Runtime.Name != program.PostgreSQL || fits == 0 {
 		return cause{}, false
 	}
-	why := cause{reason: reasonSharedBuffers, shortFix: "lower shared_buffers", most: provenIf(seen && filled), because: u.Because,
+	smallEnough, otherMemory := seen && flag.Bytes <= u.limit/2, !filled && (!seen || u.fill.total > 0)
+	if smallEnough || otherMemory {
+		return cause{}, false
+	}
+	why := cause{reason: reasonSharedBuffers, shortFix: "lower shared_buffers", confidence: provenIf(seen && filled), because: u.Because,
 		text: "Most likely PostgreSQL's shared_buffers is too large for the limit", arithmetic: fmt.Sprintf("25%% of %s = %s", memsize.Text(u.limit), memsize.Text(fits))}
 	s, _ := u.Runtime.Setting(program.SharedBuffers)
 	why.remedies = []report.Remedy{memsize.Set(u.Profile, memsize.Sized(s, fits)).Remedy("Give the buffer pool a quarter of the limit.", 0)}
@@ -124,12 +130,17 @@ func unboundedCache(u full) (cause, bool) {
 	fits := memsize.RoundDown(u.limit / 2)
 	// maxmemory does not apply while a saved data set is loaded.
 	loading := u.shortRun() && slices.ContainsFunc(u.Pod.Object.Spec.Volumes, func(v corev1.Volume) bool {
-		return v.PersistentVolumeClaim != nil || v.EmptyDir != nil || v.HostPath != nil || v.Ephemeral != nil
+		survivesRestart := v.EmptyDir != nil || v.Ephemeral != nil
+		return survivesRestart || v.PersistentVolumeClaim != nil || v.HostPath != nil
 	})
-	if u.Runtime.Name != program.Redis || seen && flag.Bytes > 0 || fits == 0 || loading || !u.killed && !u.trend.Growing() && u.trend.Now <= u.limit/100*97 {
+	if u.Runtime.Name != program.Redis || fits == 0 {
 		return cause{}, false
 	}
-	why := cause{reason: reasonUnboundedCache, shortFix: "set maxmemory", most: report.Likely, because: u.Because,
+	capped, stable := seen && flag.Bytes > 0, !u.killed && !u.trend.Growing() && u.trend.Now <= u.limit/100*97
+	if capped || loading || stable {
+		return cause{}, false
+	}
+	why := cause{reason: reasonUnboundedCache, shortFix: "set maxmemory", confidence: report.Likely, because: u.Because,
 		text:       "Most likely Redis has no maxmemory below the limit, so its data fills any limit",
 		arithmetic: fmt.Sprintf("50%% of %s = %s; the rest is for %s", memsize.Text(u.limit), memsize.Text(fits), u.Runtime.OffHeap)}
 	if u.growsAsBefore() {

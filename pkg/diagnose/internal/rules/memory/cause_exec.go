@@ -43,7 +43,8 @@ func execFields(k facts.Container) (fields []string, atOnce uint64) {
 func execCopy(u full) (cause, bool) {
 	fields, atOnce := execFields(u.Container)
 	large := slices.DeleteFunc(slices.Clone(u.processes), func(p profile.Process) bool { return p.Private() < u.limit/8 })
-	if len(fields) == 0 || len(large) == 0 || len(u.processes) < 2 || !u.fill.mayBeAnon() {
+	severalProcesses := len(large) > 0 && len(u.processes) >= 2
+	if len(fields) == 0 || !severalProcesses || !u.fill.mayBeAnon() {
 		return cause{}, false
 	}
 	slices.SortFunc(large, func(a, b profile.Process) int { return a.PID - b.PID })
@@ -62,7 +63,7 @@ func execCopy(u full) (cause, bool) {
 		}
 	}
 	by := "exec " + strings.Join(fields, " or ")
-	why := cause{reason: reasonExecProbeCopy, shortFix: "raise the memory limit", most: report.Likely, because: because,
+	why := cause{reason: reasonExecProbeCopy, shortFix: "raise the memory limit", confidence: report.Likely, because: because,
 		text: fmt.Sprintf("The %s most likely starts %s, which held %s beside the application's %s", by, quoteName(second.Name), memsize.Text(second.Private()), memsize.Text(application))}
 	need := u.more(fmt.Sprintf("or keep the limit, and replace the %s with a check that starts no large program, such as an httpGet probe.", by))
 	if original > 0 {

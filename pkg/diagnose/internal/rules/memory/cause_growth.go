@@ -19,12 +19,16 @@ import (
 // growsAsBefore reports whether the current run grows at a rate that would end it after about as long as the killed one.
 func (u full) growsAsBefore() bool {
 	expected := u.trend.Age + u.trend.Left(u.limit)
-	return u.sampled && u.trend.Growing() && u.life > 0 && !u.shortRun() && expected >= u.life/3 && expected/3 <= u.life
+	pastStartup, similar := u.life > 0 && !u.shortRun(), expected >= u.life/3 && expected/3 <= u.life
+	growing := u.sampled && u.trend.Growing()
+	return growing && pastStartup && similar
 }
 
 // growsSinceStart reports whether the current run is past its start, and has grown at the same rate throughout.
 func (u full) growsSinceStart() bool {
-	return u.sampled && u.Container.Running() && u.Container.Status.Ready && u.trend.Age >= startup && u.trend.Steady()
+	ready := u.Container.Running() && u.Container.Status.Ready
+	steady := u.sampled && u.trend.Steady()
+	return ready && steady && u.trend.Age >= startup
 }
 
 func rate(t memcg.Trend) string { return memsize.Text(uint64(t.PerSecond()*60)) + " a minute" }
@@ -32,7 +36,7 @@ func rate(t memcg.Trend) string { return memsize.Text(uint64(t.PerSecond()*60)) 
 // unboundedGrowth needs two measurements that agree: the slope between the samples, and either the length of the killed run or
 // the growth since the start. A cache that fills shows the same, until a higher limit lets it level off.
 func unboundedGrowth(u full) (cause, bool) {
-	if u.finishes() || !u.growsAsBefore() && !u.growsSinceStart() {
+	if grows := u.growsAsBefore() || u.growsSinceStart(); u.finishes() || !grows {
 		return cause{}, false
 	}
 	t, tool := u.trend, cmp.Or(u.Runtime.Profiler, "a heap profiler")
@@ -41,7 +45,7 @@ func unboundedGrowth(u full) (cause, bool) {
 	if sized && s.Fills {
 		either = fmt.Sprintf("Most likely %s is still filling its %s", s.Program, s.Label())
 	}
-	why := cause{reason: reasonUnboundedGrowth, shortFix: "find the memory leak", most: report.Likely, because: t.Because,
+	why := cause{reason: reasonUnboundedGrowth, shortFix: "find the memory leak", confidence: report.Likely, because: t.Because,
 		text: fmt.Sprintf("%s: usage grows %s, from %s now to the limit in about %s", either, rate(t), memsize.Text(t.Now), check.Lasted(t.Left(u.limit))),
 		arithmetic: fmt.Sprintf("(%d − %d) / %.1f s = %.0f bytes/s; (%d − %d) / %.0f = %.0f s",
 			t.Now, t.Before, t.Over.Seconds(), t.PerSecond(), u.limit, t.Now, t.PerSecond(), t.Left(u.limit).Seconds()),
@@ -73,7 +77,7 @@ func bounded(p *profile.Profile, limit uint64) (has, fits bool) {
 		return true, heap.Bytes < limit
 	}
 	s, known := p.Memory()
-	return p.Runtime.Bounded || known && s.Fills, false
+	return p.Runtime.Bounded || (known && s.Fills), false
 }
 
 // growing reports a container that has not reached its limit, but will if it keeps growing as it has since its start.
@@ -117,9 +121,12 @@ func growing(c *facts.Pod, m memcg.Group) (report.Finding, bool) {
 func flat(c *facts.Pod, name string, limit uint64) bool {
 	const settled, lasts = 30 * time.Second, time.Hour
 	p := profile.Named(c, name)
-	g, stands := c.ContainerGroup(name)
+	g, exists := c.ContainerGroup(name)
 	t, sampled := memcg.TrendOf(c, p.Container)
-	if !stands || !sampled || t.Age < settled || t.Now > limit/100*97 {
+	if !exists || !sampled {
+		return false
+	}
+	if t.Age < settled || t.Now > limit/100*97 {
 		return false
 	}
 	if heap, ok := p.Heap(limit); ok && heap.Bytes >= limit {
@@ -127,5 +134,6 @@ func flat(c *facts.Pod, name string, limit uint64) bool {
 	}
 	peak, measured := memcg.PeakOf(c, g)
 	ceiling, _ := bounded(p, limit)
-	return measured && inuse.NeverHigher(peak.Bytes, t.Now, limit) && (t.Left(limit) >= lasts || ceiling && t.Grew() <= limit/500)
+	levelsOff := t.Left(limit) >= lasts || (ceiling && t.Grew() <= limit/500)
+	return measured && inuse.NeverHigher(peak.Bytes, t.Now, limit) && levelsOff
 }

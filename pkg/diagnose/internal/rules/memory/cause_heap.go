@@ -14,7 +14,13 @@ import (
 
 // heapFills reports whether a heap can be what filled the limit: the usage is anonymous memory, and not that of another program.
 func (u full) heapFills() bool {
-	return u.SizedByHeap() && u.fill.anon >= u.fill.total/2 && (len(u.processes) == 0 || u.Runtime.Name == program.Go || u.processes[0].Runtime == u.Runtime.Name || u.Basis == profile.ByProcess)
+	if !u.SizedByHeap() || u.fill.anon < u.fill.total/2 {
+		return false
+	}
+	if len(u.processes) == 0 || u.processes[0].Runtime == u.Runtime.Name {
+		return true
+	}
+	return u.Runtime.Name == program.Go || u.Basis == profile.ByProcess
 }
 
 // heapTooLarge: the heap ceiling leaves too little for what the runtime keeps outside the heap. A runtime collects garbage by its
@@ -24,14 +30,16 @@ func heapTooLarge(u full) (cause, bool) {
 	heap, known := u.Heap(u.limit)
 	fits := memsize.HeapFor(runtime, u.limit)
 	// The default heap of a JVM is a quarter of the limit and rarely fills it, so a flag that was not seen is the likelier cause.
-	unseen := runtime == program.JVM && heap.Flag == nil && !u.CommandLineKnown() && u.Basis > profile.ByImage && u.killed
-	if !u.heapFills() || !unseen && (!known || heap.Flag == nil || heap.Bytes <= fits+fits/10) {
+	killedJVM := runtime == program.JVM && u.Basis > profile.ByImage && u.killed
+	unseen := killedJVM && heap.Flag == nil && !u.CommandLineKnown()
+	oversized := known && heap.Flag != nil && heap.Bytes > fits+fits/10
+	if !u.heapFills() || (!unseen && !oversized) {
 		return cause{}, false
 	}
 	why := cause{reason: reasonHeapExceedsLimit, shortFix: "fit the heap to the limit", because: u.Because}
 	risk, instead := "If the app needs a larger heap, set limits.memory to "+u.step()+" instead.", memsize.StepOn(u.Pod, u.limit)
 	if unseen {
-		heap, why.most = profile.Heap{}, report.Likely
+		heap, why.confidence = profile.Heap{}, report.Likely
 		why.text = "Most likely -Xmx or MaxRAMPercentage lets the JVM outgrow the limit; its command line was not read"
 		s, _ := u.Memory()
 		if size := s.FixedSize(); size > fits && s.Flag == nil {
@@ -46,7 +54,7 @@ func heapTooLarge(u full) (cause, bool) {
 		if heap.Bytes < u.limit {
 			why.text = fmt.Sprintf("%s allows a heap of %s, which leaves only %s for off-heap memory", memsize.Source(*heap.Flag), memsize.Text(heap.Bytes), memsize.Text(u.limit-heap.Bytes))
 		}
-		why.most = provenIf(u.CommandLineRead)
+		why.confidence = provenIf(u.CommandLineRead)
 		instead = memsize.LimitFor(runtime, heap.Bytes)
 		risk = fmt.Sprintf("If the app needs all %s, set limits.memory to %s instead.", memsize.Text(heap.Bytes), memsize.Quantity(instead))
 		if heap.FollowsLimit() {
@@ -77,10 +85,11 @@ func heapTooLarge(u full) (cause, bool) {
 // offHeap: the heap ceiling fits, so the rest of the runtime needs more than it was left.
 func offHeap(u full) (cause, bool) {
 	heap, known := u.Heap(u.limit)
-	if !u.killed || !known || heap.Bytes >= u.limit || heap.Flag == nil || !u.heapFills() {
+	setBelowLimit := known && heap.Flag != nil && heap.Bytes < u.limit
+	if !u.killed || !setBelowLimit || !u.heapFills() {
 		return cause{}, false
 	}
-	why := cause{reason: reasonOffHeap, shortFix: "raise the memory limit", most: report.Likely, because: append(slices.Clip(u.Because), heap.Flag.Evidence)}
+	why := cause{reason: reasonOffHeap, shortFix: "raise the memory limit", confidence: report.Likely, because: append(slices.Clip(u.Because), heap.Flag.Evidence)}
 	by := heap.Flag.String()
 	if u.Runtime.Name == program.Go { // a soft limit, which live data exceed
 		raised := memsize.StepOn(u.Pod, u.limit)
@@ -95,7 +104,8 @@ func offHeap(u full) (cause, bool) {
 	why.arithmetic = fmt.Sprintf("heap %s + off-heap %s, up from %s = limit %s", memsize.Text(heap.Bytes), memsize.Text(raised-heap.Bytes), memsize.Text(rest), memsize.Text(raised))
 	why.remedies = u.raise(memsize.Need{Limit: raised, Why: "leave the heap as it is."})
 	// A percentage or a computed size would grow with the limit, and an unread command line may set a larger heap than the pod spec.
-	if u.Runtime.Name == program.JVM && (heap.FollowsLimit() || !u.CommandLineKnown() && heap.Flag.Source == profile.Env) {
+	mayBeOverridden := !u.CommandLineKnown() && heap.Flag.Source == profile.Env
+	if u.Runtime.Name == program.JVM && (heap.FollowsLimit() || mayBeOverridden) {
 		goal := fmt.Sprintf("Raise limits.memory to %s and keep the heap at %s.", memsize.Quantity(raised), memsize.Text(heap.Bytes&^(memsize.Mi-1)))
 		why.remedies = []report.Remedy{memsize.SetHeap(u.Profile, heap, heap.Bytes).Remedy(goal, raised)}
 	}
@@ -106,13 +116,14 @@ func offHeap(u full) (cause, bool) {
 // assumed size could shrink the real heap.
 func heapNotSeen(u full) (cause, bool) {
 	byDefault, hasDefault := u.ConfiguredHeap(u.limit)
-	if !u.killed || !hasDefault || byDefault.Flag != nil || !u.CommandLineKnown() || !u.heapFills() {
+	noHeapFlag := hasDefault && byDefault.Flag == nil && u.CommandLineKnown()
+	if !u.killed || !noHeapFlag || !u.heapFills() {
 		return cause{}, false
 	}
-	why := cause{reason: reasonOffHeap, shortFix: "raise the memory limit", most: report.Likely, because: u.Because,
+	why := cause{reason: reasonOffHeap, shortFix: "raise the memory limit", confidence: report.Likely, because: u.Because,
 		text: fmt.Sprintf("No heap option was seen; with the default heap of %s, off-heap memory filled the rest", memsize.Text(byDefault.Bytes))}
 	if _, plausible := u.Heap(u.limit); !plausible {
-		why.reason, why.most = "", report.Possible
+		why.reason, why.confidence = "", report.Possible
 		why.text = fmt.Sprintf("The heap's ceiling is unknown: %s held %s, so an option that was not seen may set it", u.name(), memsize.Text(u.Resident()))
 	}
 	s, _ := u.Memory()
@@ -123,10 +134,12 @@ func heapNotSeen(u full) (cause, bool) {
 // ownSoftLimit: a Go program that derives GOMEMLIMIT from the limit has collected its garbage before it is killed.
 func ownSoftLimit(u full) (cause, bool) {
 	app := u.Owner()
-	if _, limited := u.Heap(u.limit); !u.killed || u.Runtime.Name != program.Go || !app.SizesItself || limited || !u.heapFills() {
+	_, limited := u.Heap(u.limit)
+	derivesLimit := u.Runtime.Name == program.Go && app.SizesItself && !limited
+	if !u.killed || !derivesLimit || !u.heapFills() {
 		return cause{}, false
 	}
-	return cause{reason: reasonLiveHeap, shortFix: "raise the memory limit", most: report.Likely, because: u.Because, remedies: unknownDemand(u).remedies,
+	return cause{reason: reasonLiveHeap, shortFix: "raise the memory limit", confidence: report.Likely, because: u.Because, remedies: unknownDemand(u).remedies,
 		text: fmt.Sprintf("%s sets GOMEMLIMIT from the limit by default, so the usage is most likely live data", app.Name)}, true
 }
 
@@ -135,7 +148,10 @@ func (u full) goLimit() (string, bool) {
 	heap := memsize.HeapFor(program.Go, u.limit)
 	_, limited := u.Heap(u.limit)
 	derived := slices.ContainsFunc(u.Container.Env, func(e corev1.EnvVar) bool { return e.Name == "GOMEMLIMIT" && e.ValueFrom != nil })
-	if u.Runtime.Name != program.Go || limited || derived || u.Owner().SizesItself || heap == 0 || u.podLevel || !u.heapFills() {
+	if hasLimit := limited || derived || u.Owner().SizesItself; u.Runtime.Name != program.Go || hasLimit {
+		return "", false
+	}
+	if heap == 0 || u.podLevel || !u.heapFills() {
 		return "", false
 	}
 	s, _ := u.Runtime.Setting(program.HeapMax)
@@ -147,14 +163,15 @@ func (u full) goLimit() (string, bool) {
 func goIgnoresLimit(u full) (cause, bool) {
 	gc, tuned := u.Flag(program.GCPercent)
 	lazy := tuned && (gc.Number == 0 || gc.Number > 100)
-	if _, ok := u.goLimit(); !ok || !lazy && u.killed && (u.life == 0 || u.shortRun()) {
+	mayBeStarting := u.killed && (u.life == 0 || u.shortRun())
+	if _, ok := u.goLimit(); !ok || (mayBeStarting && !lazy) {
 		return cause{}, false
 	}
 	if row, _ := u.Row(); row.GrowsWith != "" && !lazy && len(u.Processes) == 0 {
 		return cause{}, false // its live data are known to grow, and no run shows that they fit
 	}
 	heap := memsize.HeapFor(program.Go, u.limit)
-	why := cause{reason: reasonGoIgnoresLimit, shortFix: "set GOMEMLIMIT", most: report.Likely, because: u.Because,
+	why := cause{reason: reasonGoIgnoresLimit, shortFix: "set GOMEMLIMIT", confidence: report.Likely, because: u.Because,
 		text:       "Without GOMEMLIMIT, Go ignores the limit and lets garbage double the heap",
 		arithmetic: fmt.Sprintf("limit %s − %s for %s = %s", memsize.Text(u.limit), memsize.Text(u.limit-heap), u.Runtime.OffHeap, memsize.Text(heap))}
 	if lazy {

@@ -71,13 +71,13 @@ func (u full) name() string {
 
 // severalHolders lists the largest programs where a second one holds a quarter of the limit, or none holds most of it.
 func (u full) severalHolders() (string, bool) {
-	const most = 3
+	const maxShown = 3
 	all := slices.DeleteFunc(u.holders(), func(h holder) bool { return h.bytes < u.limit/10 })
-	if _, one := u.holder(); len(all) < 2 || one && all[1].bytes < u.limit/4 {
+	if _, dominant := u.holder(); len(all) < 2 || (dominant && all[1].bytes < u.limit/4) {
 		return "", false
 	}
 	var parts []string
-	for _, h := range all[:min(len(all), most)] {
+	for _, h := range all[:min(len(all), maxShown)] {
 		part := fmt.Sprintf("%s (%s)", h.name(), memsize.Text(h.bytes))
 		if n := len(h.processes); n > 1 {
 			part = fmt.Sprintf("%d × %s (up to %s)", n, h.name(), memsize.Text(h.bytes))

@@ -10,12 +10,12 @@ import (
 
 // loggedSize is a size in MiB that the killed run wrote to its log.
 func (u full) loggedSize(reason program.Reason, number string) (program.Match, uint64) {
-	const most = 1 << 30
+	const maxMiB = 1 << 30
 	m, _ := u.LastLog().Find(reason)
 	if !u.killed || u.Runtime.Name != program.Redis {
 		return m, 0
 	}
-	return m, uint64(min(m.Numbers[number], most) * memsize.Mi)
+	return m, uint64(min(m.Numbers[number], maxMiB) * memsize.Mi)
 }
 
 // savedDataSet: Redis logs the size of a saved data set before it loads it, and maxmemory does not apply while it does.
@@ -25,7 +25,7 @@ func savedDataSet(u full) (cause, bool) {
 		return cause{}, false
 	}
 	need := memsize.WithHeadroom(size)
-	return cause{shortFix: "raise the memory limit", most: report.Likely,
+	return cause{shortFix: "raise the memory limit", confidence: report.Likely,
 		text:       fmt.Sprintf("Redis loads a saved data set of %s, whatever its maxmemory is", memsize.Text(size)),
 		because:    []report.Evidence{u.LastLog().Evidence(m, "the memory that the data set needed when it was saved")},
 		arithmetic: fmt.Sprintf("%s + 25%% ≈ %s", memsize.Text(size), memsize.Text(need)),

@@ -45,11 +45,12 @@ func (f fill) mayBeAnon() bool { return f.largest() <= anonMember }
 // kernelMemory names the part of kernel memory that fills the limit.
 func kernelMemory(u full) (cause, bool) {
 	f := u.fill
-	if _, crowded := workersPerCPU(u); crowded && !u.podLevel || f.largest() != kernelMember { // each worker has page tables and sockets of its own
+	// Each worker has page tables and sockets of its own.
+	if _, crowded := workersPerCPU(u); (crowded && !u.podLevel) || f.largest() != kernelMember {
 		return cause{}, false
 	}
 	if strings.HasPrefix(u.Pod.Versions().Kernel, "3.10.") {
-		return cause{reason: reasonKernelMemory, shortFix: "upgrade the node's kernel", most: report.Likely, remedies: []report.Remedy{{
+		return cause{reason: reasonKernelMemory, shortFix: "upgrade the node's kernel", confidence: report.Likely, remedies: []report.Remedy{{
 			Summary: "Upgrade the node's kernel, or boot it with cgroup.memory=nokmem. Linux 3.10 leaks kernel memory charged to containers and would also fill a higher limit.",
 			Effect:  "Until then, recreating the pod resets the leaked memory charge.",
 		}}}, true
@@ -95,7 +96,7 @@ func sharedMemory(u full) (cause, bool) {
 	if u.fill.largest() != shmemMember {
 		return cause{}, false
 	}
-	why := cause{reason: reasonSharedMemory, shortFix: "raise the memory limit", most: report.Likely,
+	why := cause{reason: reasonSharedMemory, shortFix: "raise the memory limit", confidence: report.Likely,
 		text: fmt.Sprintf("Shared memory or files in a tmpfs such as /dev/shm hold %s, which the kernel cannot reclaim", memsize.Text(u.fill.shmem))}
 	advice := "or keep the limit, and delete the files or write them to disk."
 	if i := slices.IndexFunc(u.processes, func(p profile.Process) bool { return p.Shmem > u.fill.shmem/2 }); i >= 0 {
@@ -109,10 +110,11 @@ func sharedMemory(u full) (cause, bool) {
 // pinnedCache: page cache causes a kill only if the kernel cannot free it in time.
 func pinnedCache(u full) (cause, bool) {
 	f := u.fill
-	if !u.killed || f.group != nil || f.unsplit || f.largest() != fileMember {
+	splitAtKill := f.group == nil && !f.unsplit
+	if !u.killed || !splitAtKill || f.largest() != fileMember {
 		return cause{}, false
 	}
-	why, advice := cause{reason: reasonPinnedPageCache, shortFix: "raise the memory limit", most: report.Likely}, ""
+	why, advice := cause{reason: reasonPinnedPageCache, shortFix: "raise the memory limit", confidence: report.Likely}, ""
 	switch unwritten, locked := saturated(f.stat("file_dirty"), f.stat("file_writeback")), f.stat("unevictable"); {
 	case locked > f.file/2:
 		why.text = fmt.Sprintf("%s of mapped files is locked in memory, so the kernel cannot reclaim it", memsize.Text(min(locked, f.file)))

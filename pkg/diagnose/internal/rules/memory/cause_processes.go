@@ -19,7 +19,7 @@ func forkCopy(u full) (cause, bool) {
 	if u.fill.anon < u.fill.total/2 || u.Runtime.Name == program.PostgreSQL {
 		return cause{}, false
 	}
-	why := cause{reason: reasonForkCopy, shortFix: "raise the memory limit", most: provenIf(u.killed)}
+	why := cause{reason: reasonForkCopy, shortFix: "raise the memory limit", confidence: provenIf(u.killed)}
 	var need uint64
 	if all := u.family(); len(all) >= 2 && all[1].Private() > u.limit/20*11 {
 		size, copies := all[0].Private(), uint64(len(profile.Pool(all)))
@@ -27,7 +27,7 @@ func forkCopy(u full) (cause, bool) {
 		why.text = fmt.Sprintf("%s forked with %s in use, and copy-on-write duplicated the pages that changed", u.name(), memsize.Text(size))
 		why.arithmetic = fmt.Sprintf("%d processes × %s + 25%% ≈ %s", copies, memsize.Text(size), memsize.Text(memsize.WithHeadroom(need)))
 	} else if m, saving := u.saving(); saving && u.killed && len(u.processes) == 0 {
-		need, why.most = u.limit/5*8, report.Likely
+		need, why.confidence = u.limit/5*8, report.Likely
 		why.text = "Redis forked for a snapshot, and copy-on-write duplicated the pages that changed"
 		why.because = []report.Evidence{u.LastLog().Evidence(m, "the snapshot never finished")}
 	} else {
@@ -78,8 +78,9 @@ func (u full) pool() (pool, bool) {
 	if w.flag, w.configured = u.Flag(program.Workers); w.flag.Number >= 1 {
 		w.workers = uint64(w.flag.Number)
 	}
-	if name, _, _ := strings.Cut(path.Base(u.Container.Image), ":"); u.Basis == profile.Unknown && len(u.processes) == 0 &&
-		strings.Contains(u.Container.Image, "nginx") && !strings.Contains(name, "exporter") {
+	name, _, _ := strings.Cut(path.Base(u.Container.Image), ":")
+	nginxImage := strings.Contains(u.Container.Image, "nginx") && !strings.Contains(name, "exporter")
+	if u.Basis == profile.Unknown && len(u.processes) == 0 && nginxImage {
 		w.server = "nginx"
 	}
 	return w, u.fill.shmem <= u.fill.total/2
@@ -94,7 +95,9 @@ func (u full) workerSetting(w pool) (program.Setting, bool) {
 		return s, true
 	}
 	row, _ := u.program().Row()
-	if s, ok := u.program().Workers(); ok && !s.Guess && (row.Spawns || len(s.Programs) == 0 || slices.Contains(s.Programs, w.server)) {
+	s, ok := u.program().Workers()
+	appliesToServer := row.Spawns || len(s.Programs) == 0 || slices.Contains(s.Programs, w.server)
+	if ok && !s.Guess && appliesToServer {
 		return s.Setting, true
 	}
 	return program.SettingOf(w.server, program.Workers)
@@ -128,14 +131,18 @@ func workersPerCPU(u full) (cause, bool) {
 		s, known, perCPU = own.Setting, true, true
 	}
 	// A companion is in a configuration file, which is not read, and the server does not start with fewer workers than that.
-	if !ok || !known || len(s.Companions) > 0 || u.Pod.Node.Object == nil || w.flag.Number > 0 && w.flag.Source != profile.CommandLine {
+	if !ok || !known || u.Pod.Node.Object == nil {
+		return cause{}, false
+	}
+	if chosenInSpec := w.flag.Number > 0 && w.flag.Source != profile.CommandLine; chosenInSpec || len(s.Companions) > 0 {
 		return cause{}, false
 	}
 	cpus, want := u.nodeCPUs(), u.ownCPUs()
 	const many = 8 // workers for each CPU that the container can use
 	byDefault := perCPU && w.flag.Number == 0 && cpus >= many*want
+	plausibleUnseen := !u.Container.Resources.Limits.Cpu().IsZero() && (w.server != "nginx" || u.shortRun())
 	switch {
-	case w.workers == 0 && byDefault && !u.Container.Resources.Limits.Cpu().IsZero() && (w.server != "nginx" || u.shortRun()):
+	case w.workers == 0 && byDefault && plausibleUnseen:
 		w.workers = cpus
 	case byDefault && w.workers >= many*want: // it may have been killed before all had started
 	case !followsCPUs(w.workers, cpus):
@@ -144,7 +151,7 @@ func workersPerCPU(u full) (cause, bool) {
 	if w.server != "nginx" {
 		want = max(want, 2) // one request at a time would block health checks
 	}
-	why := cause{reason: reasonWorkerPerCPU, shortFix: "run fewer workers", most: report.Likely, because: u.Because,
+	why := cause{reason: reasonWorkerPerCPU, shortFix: "run fewer workers", confidence: report.Likely, because: u.Because,
 		text: fmt.Sprintf("%s most likely starts one worker for each of the node's %d CPUs", w.server, cpus)}
 	if w.each > 0 {
 		want = min(want, w.fitting(u.limit))
@@ -172,12 +179,12 @@ func workersPerCPU(u full) (cause, bool) {
 
 // manyWorkers: the workers fit one by one, but not together.
 func manyWorkers(u full) (cause, bool) {
-	const several, tellingCPUs = 3, 4
+	const several, minCPUs = 3, 4
 	w, ok := u.pool()
-	if !ok || !u.killed && !u.stalled || w.workers < several {
+	if harmed := u.killed || u.stalled; !ok || !harmed || w.workers < several {
 		return cause{}, false
 	}
-	why := cause{reason: reasonManyWorkers, shortFix: "raise the memory limit", most: report.Likely, text: fmt.Sprintf("%d workers share the limit", w.workers)}
+	why := cause{reason: reasonManyWorkers, shortFix: "raise the memory limit", confidence: report.Likely, text: fmt.Sprintf("%d workers share the limit", w.workers)}
 	if w.configured {
 		why.because = []report.Evidence{w.flag.Evidence}
 	}
@@ -192,7 +199,7 @@ func manyWorkers(u full) (cause, bool) {
 	s, known := u.workerSetting(w)
 	if !known {
 		// On a small node, many numbers match by chance.
-		if cpus := u.nodeCPUs(); cpus >= tellingCPUs && (followsCPUs(w.workers, cpus) || w.workers+1 == cpus) {
+		if cpus := u.nodeCPUs(); cpus >= minCPUs && (followsCPUs(w.workers, cpus) || w.workers+1 == cpus) {
 			why.reason, why.text = reasonWorkerPerCPU, fmt.Sprintf("%s, most likely sized by the node's %d CPUs", why.text, cpus)
 		}
 		why.remedies = u.raise(memsize.Need{Limit: limit, Why: "or keep the limit, and run fewer workers."})
@@ -208,7 +215,7 @@ func manyWorkers(u full) (cause, bool) {
 // fewerWorkers fits the pool to the present limit. It needs a worker's full size, and leaves a number alone that the pod spec chose.
 func (u full) fewerWorkers(w pool, s program.Setting) (report.Remedy, bool) {
 	want := min(w.fitting(u.limit), w.workers/3*2)
-	if !w.grown || want < 2 || w.configured && w.flag.Source != profile.CommandLine {
+	if chosenInSpec := w.configured && w.flag.Source != profile.CommandLine; !w.grown || want < 2 || chosenInSpec {
 		return report.Remedy{}, false
 	}
 	fix := memsize.Set(u.program(), memsize.Option{Setting: s, Value: fmt.Sprint(want)}).Remedy(fmt.Sprintf("Run at most %s, which fit in the limit.", check.Plural(want, "worker")), 0)

@@ -26,14 +26,19 @@ func (u full) program() *profile.Profile {
 // sizing is the setting that sizes the program by the table of programs. A heap has causes of its own.
 func (u full) sizing() (profile.Sizing, bool) {
 	s, ok := u.program().Memory()
-	return s, ok && !u.podLevel && s.Role != program.HeapMax && (s.Role != program.SharedBuffers || u.fill.largest() != anonMember)
+	if !ok || u.podLevel || s.Role == program.HeapMax {
+		return s, false
+	}
+	return s, s.Role != program.SharedBuffers || u.fill.largest() != anonMember
 }
 
 // orSetting names that setting as the alternative to a higher limit, "" if there is none.
 func (u full) orSetting() string {
 	s, ok := u.sizing()
 	// GOMEMLIMIT has a warning of its own, because it does not bound live data.
-	heap := s.Role == program.HeapMax && !u.podLevel && (u.Owner().GrowsWith != "" || u.killed && u.heapFills() && u.Runtime.Name != program.Go)
+	heapFilled := u.killed && u.heapFills() && u.Runtime.Name != program.Go
+	heap := s.Role == program.HeapMax && !u.podLevel
+	heap = heap && (u.Owner().GrowsWith != "" || heapFilled)
 	if ok || heap {
 		return s.Alternative(u.limit)
 	}
@@ -58,29 +63,30 @@ func (u full) bySetting(fix report.Remedy, otherwise string) []report.Remedy {
 // never proven.
 func sizedByNode(u full) (cause, bool) {
 	s, ok := u.sizing()
-	if !ok || !s.ByNode() || !u.fill.mayBeAnon() || !u.killed && u.fill.total == 0 {
+	if byNode := ok && s.ByNode(); !byNode || !u.fill.mayBeAnon() || !u.filled() {
 		return cause{}, false
 	}
-	why := cause{reason: reasonSizedByNode, shortFix: "set " + s.Label(), most: report.Likely, because: s.Because, text: s.Origin()}
+	why := cause{reason: reasonSizedByNode, shortFix: "set " + s.Label(), confidence: report.Likely, because: s.Because, text: s.Origin()}
 	remedy, virtual := fix.AdviseSetting(s, u.limit), u.virtual()
 	switch s.Follows {
 	case program.NodeMemory:
 		ok = !s.Guess && nodeMemory(u.Pod) > u.limit/2*3
 		why.text += fmt.Sprintf(", and the node has %s", memsize.Text(nodeMemory(u.Pod)))
 	case program.OpenFiles: // a usual limit on open files costs little
-		ok = virtual/4 >= u.limit || virtual == 0 && u.immediate()
+		ok = virtual/4 >= u.limit || (virtual == 0 && u.immediate())
 		why.text += " (nofile), which some runtimes set to a billion"
 	default:
 		threads, counted := u.program().CPU()
 		want := u.ownCPUs()
-		ok = counted && threads.Name == s.Name && s.Role != program.Workers && !s.Guess && u.nodeCPUs() >= 4*want
+		sizesThreads := counted && threads.Name == s.Name && s.Role != program.Workers
+		ok = sizesThreads && !s.Guess && u.nodeCPUs() >= 4*want
 		why.reason, why.text, remedy = reasonWorkerPerCPU, fmt.Sprintf("%s, of which there are %d", why.text, u.nodeCPUs()), fix.AdviseSetting(threads, want)
 	}
 	if !ok {
 		return cause{}, false
 	}
 	if s.Guess {
-		why.most = report.Possible
+		why.confidence = report.Possible
 	}
 	if u.killed && virtual/4 >= u.limit {
 		why.text += fmt.Sprintf(". %s had reserved %s", u.name(), memsize.Text(virtual))
@@ -108,7 +114,8 @@ func (u full) ownCPUs() uint64 {
 func (u full) reservedByNode() (string, bool) {
 	const beyondRuntimes = 4 * memsize.Gi
 	virtual := u.virtual()
-	if u.program().Runtime.Name != "" || !u.immediate() || virtual < beyondRuntimes || virtual/16 < u.limit {
+	farBeyondLimit := virtual >= beyondRuntimes && virtual/16 >= u.limit
+	if u.program().Runtime.Name != "" || !u.immediate() || !farBeyondLimit {
 		return "", false
 	}
 	return fmt.Sprintf("It had reserved %s, so it may size itself by the node's memory or open-file limit", memsize.Text(virtual)), true
@@ -121,18 +128,23 @@ func poolTooLarge(u full) (cause, bool) {
 	h, named := u.holder()
 	// Redis and PostgreSQL have causes of their own, and a kill at once came before any pool was full.
 	own := s.Role == program.Workers || s.Role == program.SharedBuffers || u.program().Runtime.Name == program.Redis
-	if !ok || own || s.Guess || len(u.processes) > 0 && !named || !u.killed && u.fill.total == 0 || u.immediate() || u.fill.largest() == fileMember {
+	if !ok || own || s.Guess {
 		return cause{}, false
 	}
-	why := cause{reason: reasonCacheExceedsLimit, shortFix: "lower " + s.Label(), most: report.Likely, because: s.Because}
+	if otherMemory := (len(u.processes) > 0 && !named) || u.fill.largest() == fileMember; otherMemory || !u.filled() || u.immediate() {
+		return cause{}, false
+	}
+	why := cause{reason: reasonCacheExceedsLimit, shortFix: "lower " + s.Label(), confidence: report.Likely, because: s.Because}
 	// Without a configuration file, a command line without the setting means its default.
-	defaultFits := s.FixedSize() > 0 && s.FixedSize() <= u.limit/5*3 && u.CommandLineRead && u.program().RowWith(s.Setting).File.Name == ""
+	runsWithDefault := u.CommandLineRead && u.program().RowWith(s.Setting).File.Name == ""
+	defaultFits := s.FixedSize() > 0 && s.FixedSize() <= u.limit/5*3 && runsWithDefault
+	fixedPool := s.Fills && s.Follows != program.Limit && s.Unit > 0
 	switch _, fits := s.Fit(u.limit); {
 	case s.Flag != nil && s.Flag.Bytes > u.limit/5*3 && fits:
 		why.text = memsize.Source(*s.Flag) + " leaves too little of the limit for the rest of the program"
 	case s.Flag == nil && s.Follows == program.Unbounded && s.Unit > 0:
 		why.reason, why.shortFix, why.text = reasonUnboundedCache, "set "+s.Label(), s.Origin()+", so it most likely fills any limit"
-	case s.Flag == nil && s.Fills && s.Follows != program.Limit && s.Unit > 0 && !defaultFits:
+	case s.Flag == nil && fixedPool && !defaultFits:
 		why.text = fmt.Sprintf("Most likely %s's %s is too large for the limit", s.Program, s.Label())
 	default:
 		return cause{}, false
@@ -150,11 +162,11 @@ func sessionMemory(u full) (cause, bool) {
 	p := u.program()
 	s, ok := p.Runtime.Setting(program.WorkMemory)
 	h, named := u.holder()
-	if !ok || !named || u.fill.largest() != anonMember || p.Runtime.Name != program.PostgreSQL {
+	if isPostgres := ok && p.Runtime.Name == program.PostgreSQL; !isPostgres || !named || u.fill.largest() != anonMember {
 		return cause{}, false
 	}
 	largest := slices.MaxFunc(h.processes, func(a, b profile.Process) int { return cmp.Compare(a.Private(), b.Private()) })
-	why := cause{reason: reasonSessionMemory, shortFix: "raise the memory limit", most: report.Likely, because: u.Because,
+	why := cause{reason: reasonSessionMemory, shortFix: "raise the memory limit", confidence: report.Likely, because: u.Because,
 		text: fmt.Sprintf("%s holds %s outside the shared pool, and each sort or hash may use %s", h.name(), memsize.Text(u.fill.anon), s.Name)}
 	if !largest.HasParts || largest.Private() < 6*usual {
 		why.remedies = u.raise(u.more(fmt.Sprintf("or keep the limit, and lower max_connections or %s.", s.Name)))
@@ -164,3 +176,6 @@ func sessionMemory(u full) (cause, bool) {
 	why.remedies = u.bySetting(memsize.Set(p, memsize.Sized(s, usual)).Remedy("Let large sorts use the disk.", 0), "If it is that small already")
 	return why, true
 }
+
+// filled reports whether the container was killed, or its usage was measured.
+func (u full) filled() bool { return u.killed || u.fill.total > 0 }

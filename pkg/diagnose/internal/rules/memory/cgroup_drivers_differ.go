@@ -10,9 +10,8 @@ import (
 
 func init() { podRule(cgroupDriversDiffer, report.CgroupDriversDiffer) }
 
-// cgroupDriversDiffer speaks of containers outside of their pod's cgroup: the kubelet has the systemd driver and the runtime
-// cgroupfs, so that it takes the name of a systemd unit for a folder's. A container's own limits hold there; those of its pod,
-// the pod's weight and the limit of all pods bind nothing.
+// cgroupDriversDiffer reports containers outside their pod's cgroup. With the systemd driver in the kubelet and cgroupfs in the
+// runtime, the runtime takes a unit's name for a directory. Container limits still apply; pod limits and node allocatable do not.
 func cgroupDriversDiffer(c *facts.Pod) []report.Finding {
 	f := report.NewFinding(report.CgroupDriversDiffer, report.Proven, c.Subject(""),
 		"The containers run outside the pod's cgroup because the kubelet uses the systemd cgroup driver and the runtime uses cgroupfs. The pod's limits and CPU weight, and the node allocatable limit, do not apply to them.")

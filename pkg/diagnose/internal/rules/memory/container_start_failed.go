@@ -14,8 +14,7 @@ import (
 
 func init() { podRule(containerStartFailed, report.ContainerStartFailed) }
 
-// containerStartFailed quotes the runtime about a container that it made and could not start,
-// for another reason than memory.
+// containerStartFailed reports a container that the runtime created but could not start, for a reason other than memory.
 func containerStartFailed(c *facts.Pod) []report.Finding {
 	var out []report.Finding
 	for _, k := range c.Containers() {
@@ -23,9 +22,9 @@ func containerStartFailed(c *facts.Pod) []report.Finding {
 		if end == nil || !exits.StartFailed(c, k) || startOOM(c, k) {
 			continue
 		}
-		says := facts.CauseIn(end.Message)
+		message := facts.CauseIn(end.Message)
 		f := report.NewFinding(report.ContainerStartFailed, report.Proven, c.Subject(k.Name),
-			fmt.Sprintf("The runtime created container %s but failed to start it, most recently at %s: %s.", k.Name, check.UTC(end.FinishedAt.Time), strings.TrimSuffix(check.Clip(says), ".")),
+			fmt.Sprintf("The runtime created container %s but failed to start it, most recently at %s: %s.", k.Name, check.UTC(end.FinishedAt.Time), strings.TrimSuffix(check.Clip(message), ".")),
 			c.EndEvidence(k, check.Clip(end.Message)))
 		cause, known := diagnosis.RuntimeCause(c, end.Message)
 		if !known {
@@ -36,9 +35,9 @@ func containerStartFailed(c *facts.Pod) []report.Finding {
 		if diedUnexplained(c, k) {
 			f.Cap(report.Likely)
 		}
-		if says != "" {
+		if message != "" {
 			const longest = 200
-			f.Figures = []report.Figure{report.FigureMessage.Row(check.CutInside(says, longest))}
+			f.Figures = []report.Figure{report.FigureMessage.Row(check.CutInside(message, longest))}
 		}
 		diagnosis.LimitTooSmall(c, k.Name, end.Message, &f)
 		out = append(out, f)
@@ -46,7 +45,7 @@ func containerStartFailed(c *facts.Pod) []report.Finding {
 	return startedSince(c, out)
 }
 
-// startedSince puts a failed start into the past where the container runs by now.
+// startedSince marks a failed start as past if the container is running now.
 func startedSince(c *facts.Pod, failed []report.Finding) []report.Finding {
 	for _, k := range c.Containers() {
 		for i := range failed {
@@ -61,7 +60,7 @@ func startedSince(c *facts.Pod, failed []report.Finding) []report.Finding {
 	return failed
 }
 
-// startOOM says whether a start failed for want of memory, which container-start-oom tells.
+// startOOM reports whether a start failed for lack of memory, which container-start-oom covers.
 func startOOM(c *facts.Pod, k facts.Container) bool {
 	ooms, _ := oomOf(c).Slice.InTree("oom")
 	return ooms > 0 || saidOOM(k)

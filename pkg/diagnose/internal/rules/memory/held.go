@@ -14,26 +14,26 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// mostPages keeps sums of a forged log from overflowing.
-const mostPages = 1 << 38
+// maxPages keeps sums of a forged log from overflowing.
+const maxPages = 1 << 38
 
-// heldMost are the largest programs of the kernel's table, with their resident memory. Processes of one name may share pages, so
-// that their sum is an upper bound.
-func heldMost(k kernlog.Kill) string {
-	const most = 3
+// largestPrograms lists the largest programs in the kernel's task table, with their RSS. Processes of one name may share pages, so
+// their sum is an upper bound.
+func largestPrograms(k kernlog.Kill) string {
+	const maxShown = 3
 	pages, count := map[string]uint64{}, map[string]int{}
 	var names []string
 	for _, t := range k.Tasks {
 		if count[t.Name]++; count[t.Name] == 1 {
 			names = append(names, t.Name)
 		}
-		pages[t.Name] = min(pages[t.Name]+min(t.RSS, mostPages), mostPages)
+		pages[t.Name] = min(pages[t.Name]+min(t.RSS, maxPages), maxPages)
 	}
-	// Where the sum is more than there was, they share nearly all, and the largest of them tells more.
+	// A sum above the total memory means that they share nearly all pages, so the largest one is the better measure.
 	if all := max(k.RAMPages, k.LimitKB/k.PageKB()); all > 0 {
 		largest := map[string]uint64{}
 		for _, t := range k.Tasks {
-			largest[t.Name] = max(largest[t.Name], min(t.RSS, mostPages))
+			largest[t.Name] = max(largest[t.Name], min(t.RSS, maxPages))
 		}
 		for _, name := range names {
 			if pages[name] > all+all/4 {
@@ -44,10 +44,11 @@ func heldMost(k kernlog.Kill) string {
 	single, _ := largest(k)
 	slices.SortStableFunc(names, func(a, b string) int { return cmp.Compare(pages[b], pages[a]) })
 	var parts []string
-	for _, name := range names[:min(most, len(names))] {
+	for _, name := range names[:min(maxShown, len(names))] {
 		size := check.Bytes(pages[name] * k.PageKB() << 10)
 		switch {
-		case pages[name] == 0 || pages[name] < pages[names[0]]/10 && name != single:
+		case pages[name] == 0:
+		case pages[name] < pages[names[0]]/10 && name != single:
 		case count[name] == 1:
 			parts = append(parts, size+" by "+quoteName(name))
 		default:
@@ -64,12 +65,12 @@ func heldMost(k kernlog.Kill) string {
 func largest(k kernlog.Kill) (name string, bytes uint64) {
 	page := k.PageKB() << 10
 	for _, t := range k.Tasks {
-		if held := min(t.RSS, mostPages) * page; held > bytes {
+		if held := min(t.RSS, maxPages) * page; held > bytes {
 			name, bytes = t.Name, held
 		}
 	}
 	for _, v := range k.Victims {
-		if held := min(v.AnonRSSKB, mostPages) << 10; held > bytes {
+		if held := min(v.AnonRSSKB, maxPages) << 10; held > bytes {
 			name, bytes = v.Comm, held
 		}
 	}
@@ -81,13 +82,13 @@ func heldAs(k kernlog.Kill, name string) uint64 {
 	var pages uint64
 	for _, t := range k.Tasks {
 		if t.Name == name {
-			pages = min(pages+min(t.RSS, mostPages), mostPages)
+			pages = min(pages+min(t.RSS, maxPages), maxPages)
 		}
 	}
 	return pages * k.PageKB() << 10
 }
 
-// killed names who died of a kill that has victims.
+// killed names the victims of a kill, which must have at least one.
 func killed(k kernlog.Kill) string {
 	if more := len(k.Victims) - 1; more > 0 {
 		return fmt.Sprintf("%s and %d more, killed together", quoteName(k.Victims[0].Comm), more)
@@ -95,17 +96,18 @@ func killed(k kernlog.Kill) string {
 	return quoteName(k.Victims[0].Comm)
 }
 
-// unfreed is memory of a node that no kill of a process gives back.
+// unfreed is node memory that killing a process does not free.
 type unfreed struct {
 	pages       uint64
 	what, field string
 	fix, shows  string // what helps, and a command on the node for it
 }
 
-// tellUnfreed adds to a finding about a node that ran out of memory what held half of it or more, if that was no process. Limits and
-// requests of pods do not help then.
-func tellUnfreed(n *facts.Node, k kernlog.Kill, f *report.Finding) {
-	if !k.HasRAM || k.RAMPages <= k.ReservedPages || k.RAMPages > mostPages || k.HighMemPages > 0 {
+// describeUnfreed adds to a node OOM finding what held more than half of the memory, if that was not a process. Pod limits and
+// requests do not help then.
+func describeUnfreed(n *facts.Node, k kernlog.Kill, f *report.Finding) {
+	plausibleRAM := k.HasRAM && k.RAMPages > k.ReservedPages && k.RAMPages <= maxPages
+	if !plausibleRAM || k.HighMemPages > 0 {
 		return
 	}
 	all, page := k.RAMPages-k.ReservedPages, k.PageKB()<<10
@@ -131,7 +133,7 @@ func tellUnfreed(n *facts.Node, k kernlog.Kill, f *report.Finding) {
 // accounted are the counts of Mem-Info that share no page.
 var accounted = []string{"active_anon", "inactive_anon", "active_file", "inactive_file", "unevictable", "slab_reclaimable", "slab_unreclaimable", "pagetables", "free"}
 
-// uncounted is what they leave of so many pages; 0 unless the report has them all.
+// uncounted is the pages that those counts leave unexplained, 0 unless the report has all counts.
 func uncounted(info kernlog.Stats, pages uint64) uint64 {
 	for _, key := range accounted {
 		value, ok := info.Get(key)

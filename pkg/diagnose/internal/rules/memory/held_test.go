@@ -12,7 +12,7 @@ import (
 
 func TestHeldMost(t *testing.T) {
 	k := kernlog.Kill{Task: "php", Tasks: []kernlog.Task{{Name: "java", RSS: 512}, {Name: "php", RSS: 256}, {Name: "sh", RSS: 1}, {Name: "php", RSS: 256}, {Name: "php", RSS: 256}}}
-	if got, want := heldMost(k), "up to 3Mi by 3 × php, 2Mi by java"; got != want {
+	if got, want := largestPrograms(k), "up to 3Mi by 3 × php, 2Mi by java"; got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
 }
@@ -32,7 +32,7 @@ func TestTellUnfreed(t *testing.T) {
 			t.Fatalf("%d kills, %v", len(log.Kills), err)
 		}
 		var f report.Finding
-		tellUnfreed(&facts.Node{Name: "n1"}, log.Kills[0], &f)
+		describeUnfreed(&facts.Node{Name: "n1"}, log.Kills[0], &f)
 		got := ""
 		if len(f.Figures) > 0 {
 			got = f.Figures[0].Text

@@ -19,8 +19,8 @@ import (
 
 func init() { podRule(hugePagesRefused, report.HugePagesRefused) }
 
-// hugePagesRefused speaks of huge pages that the pod's limit refused. A pod without a limit of them may have none: a program that
-// finds some free on the node can map them, for the limit is checked at the first touch, and that ends in SIGBUS.
+// hugePagesRefused reports huge page allocations that failed at the pod's limit, which is 0 unless set. A program can map pages that
+// are free on the node, because the limit is checked only at the first access, which then raises SIGBUS.
 func hugePagesRefused(c *facts.Pod) []report.Finding {
 	var out []report.Finding
 	for _, h := range memcg.RefusedHugePages(c) {
@@ -31,15 +31,16 @@ func hugePagesRefused(c *facts.Pod) []report.Finding {
 	return out
 }
 
-// afterSIGBUS is the container that ended with it, else the one that ended in another way than it should: its main process may
-// have outlived the one that got the signal.
+// afterSIGBUS returns the container that exited with SIGBUS, or else one that exited with an error: its main process may have
+// outlived the one that received the signal.
 func afterSIGBUS(c *facts.Pod) (k facts.Container, sure, ok bool) {
 	for _, one := range c.Containers() {
 		switch end := one.End(); {
 		case end == nil || end.ExitCode == 0:
 		case end.ExitCode == exits.SIGBUS:
 			return one, true, true
-		case end.Reason != facts.ReasonOOMKilled && end.ExitCode < 128 && !ok && mayHaveTouched(c, one):
+		case ok || end.Reason == facts.ReasonOOMKilled:
+		case end.ExitCode < 128 && mayHaveTouched(c, one):
 			k, ok = one, true
 		}
 	}
@@ -50,8 +51,8 @@ func afterSIGBUS(c *facts.Pod) (k facts.Container, sure, ok bool) {
 // itself fails, and a program such as PostgreSQL goes on without them.
 func mayHaveTouched(c *facts.Pod, k facts.Container) bool {
 	log := profile.Of(c, k).LastLog()
-	if _, said := log.Find(program.BusError); said || log.Read && log.Lines > 0 {
-		return said
+	if _, logged := log.Find(program.BusError); logged || (log.Read && log.Lines > 0) {
+		return logged
 	}
 	if c.Node.Object != nil {
 		for name, amount := range c.Node.Object.Status.Capacity {

@@ -14,29 +14,28 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// blindJVM is a JVM that does not see the memory limit of its container and sizes its heap by the node's memory. That of JDK 8 to 24
-// looks for the memory controller in /proc/cgroups, which kernels from 6.12 on do not list without CONFIG_MEMCG_V1, and one older than
-// 8u372 or 11.0.16 knows nothing of cgroup v2.
+// blindJVM is a JVM that does not detect its container's memory limit, and sizes its heap by the node's memory. JDK 8 to 24 look
+// for the memory controller in /proc/cgroups, where kernels from 6.12 on list it only with CONFIG_MEMCG_V1. JDKs older than
+// 8u372 or 11.0.16 do not support cgroup v2.
 type blindJVM struct {
-	heap    uint64 // that it may grow to
+	heap    uint64 // its maximum
 	percent float64
 	because report.Evidence
-	unsure  bool // only the kernel's release speaks for it
-	old     bool // by its image, it knows no such limits at all
+	unsure  bool // the kernel version is the only evidence
+	old     bool // the image tag is a JDK without container support
 }
 
-// defaultRAMPercentage is what of all memory the heap may take where nothing sets it.
+// defaultRAMPercentage is the default of MaxRAMPercentage.
 const defaultRAMPercentage = 25
 
-// findBlindJVM says whether the container's JVM does not see the limit, by the address space that it had when it was killed: the heap is
-// reserved there at the start. Without that the node's list of controllers tells.
+// findBlindJVM detects such a JVM by its address space at the kill, which includes the reserved heap, or else by /proc/cgroups.
 func findBlindJVM(c *facts.Pod, k facts.Container, limit uint64) (blindJVM, bool) {
 	p := profile.Of(c, k)
 	if p.Runtime.Name != program.JVM || limit == 0 {
 		return blindJVM{}, false
 	}
 	_, sized := p.Flag(program.HeapMax)
-	if _, told := p.Flag(program.VisibleMemory); sized || told {
+	if _, visible := p.Flag(program.VisibleMemory); sized || visible {
 		return blindJVM{}, false
 	}
 	b := blindJVM{percent: defaultRAMPercentage}
@@ -81,14 +80,15 @@ func findBlindJVM(c *facts.Pod, k facts.Container, limit uint64) (blindJVM, bool
 	return blindJVM{}, false
 }
 
-// noMemcgV1 says whether a kernel may be built without the controllers of cgroup v1.
+// noMemcgV1 reports whether a kernel may be built without the controllers of cgroup v1.
 func noMemcgV1(release string) bool {
 	var major, minor int
 	n, _ := fmt.Sscanf(release, "%d.%d", &major, &minor)
-	return n == 2 && (major > 6 || major == 6 && minor >= 12)
+	fromLinux612 := major > 6 || (major == 6 && minor >= 12)
+	return n == 2 && fromLinux612
 }
 
-// besideJVMHeap is the address space that a JVM has beside its heap at most: class space and code cache, and eight arenas of
+// besideJVMHeap is the address space that a JVM has beside its heap at confidence: class space and code cache, and eight arenas of
 // malloc for each CPU.
 func besideJVMHeap(c *facts.Pod) uint64 {
 	const classes, arenas = 2 << 30, 8 * 64 << 20
@@ -117,7 +117,7 @@ func jvmIgnoresLimit(u full) (cause, bool) {
 	if !ok || heap == 0 {
 		return cause{}, false
 	}
-	why := cause{reason: reasonJVMIgnoresLimit, shortFix: "fit the heap to the limit", most: provenIf(!b.unsure && u.CommandLineRead), because: []report.Evidence{b.because},
+	why := cause{reason: reasonJVMIgnoresLimit, shortFix: "fit the heap to the limit", confidence: provenIf(!b.unsure && u.CommandLineRead), because: []report.Evidence{b.because},
 		text: fmt.Sprintf("The JVM most likely does not detect the limit, and sizes its heap at %g%% of node memory, %s", b.percent, check.Bytes(b.heap))}
 	newer := "JDK 25 or later"
 	if b.old || u.Pod.Mode == cgroup.V1 {

@@ -37,7 +37,8 @@ var killIndexOf = facts.OfNode(func(n *facts.Node) killIndex {
 
 // invoker is the ID of the container that met a memory limit, for a report that names no other cgroup.
 func invoker(kill kernlog.Kill) (string, bool) {
-	if kill.InvokedIn == "" || kill.Constraint != kernlog.ConstraintMemcg || kill.OOMMemcg != "" || !isBare(kill) {
+	namesNoCgroup := kill.OOMMemcg == "" && isBare(kill)
+	if kill.InvokedIn == "" || kill.Constraint != kernlog.ConstraintMemcg || !namesNoCgroup {
 		return "", false
 	}
 	id, _, ok := cgroup.ParseContainerDir(kill.InvokedIn)

@@ -17,21 +17,18 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/program"
 )
 
-// signs are what speaks for a kill without a cgroup being of a container.
+// signs are the evidence that a kill without a cgroup happened in a given container.
 type signs struct {
-	named  bool         // the victim is called as the container's program
-	scored facts.Answer // it has the oom_score_adj that the kubelet gave the container, which not all have
+	named  bool         // the victim has the name of the container's program
+	scored facts.Answer // it has the container's oom_score_adj; unknown for values that many containers share
 	sized  bool         // it held most of the container's limit
 }
 
 func (s signs) strong() bool { return s.named || s.scored == facts.Yes }
 
-// signsOf reads them off the pod's spec.
+// signsOf compares a kill with a container's spec.
 func signsOf(pod *corev1.Pod, n *facts.Node, k facts.Container, kill kernlog.Kill) (s signs) {
-	const most = 15 // bytes of a process's name
-	for _, program := range programsOf(k) {
-		s.named = s.named || program[:min(len(program), most)] == kill.Task || kill.Task == program+"d" || kill.Task == program+"-server" || program == "postgresql" && kill.Task == "postgres"
-	}
+	s.named = slices.ContainsFunc(programsOf(k), func(name string) bool { return isProcessOf(kill.Task, name) })
 	if runtime, name, _ := program.OfProcess(kill.Task); !s.named && runtime != program.Go {
 		s.named = profile.Suggests(k, runtime)
 	} else if !s.named {
@@ -43,8 +40,10 @@ func signsOf(pod *corev1.Pod, n *facts.Node, k facts.Container, kill kernlog.Kil
 	victim := kill.Victims[0]
 	if victim.HasOOMScoreAdj && n.Object != nil {
 		adj, _, err := cgroup.OOMScoreAdj(pod, k.Name, n.Object.Status.Capacity.Memory().Value(), n.KubeletMinor())
+		sharedByMany := adj <= 2 || adj >= 1000
 		switch {
-		case err != nil || adj == victim.OOMScoreAdj && (adj <= 2 || adj >= 1000):
+		case err != nil:
+		case adj == victim.OOMScoreAdj && sharedByMany:
 		case adj == victim.OOMScoreAdj:
 			s.scored = facts.Yes
 		default:
@@ -69,18 +68,19 @@ func programsOf(k facts.Container) []string {
 	return out
 }
 
-// endedAnother says whether a kill fits a container of another pod that ended at its moment, as well as any of this one.
-func endedAnother(c *facts.Pod, kill kernlog.Kill) bool {
+// matchesOtherExit reports whether a container that was OOM-killed at the same time matches the kill at least as well as this pod's.
+func matchesOtherExit(c *facts.Pod, kill kernlog.Kill) bool {
 	named := slices.ContainsFunc(c.Containers(), func(k facts.Container) bool { return signsOf(c.Object, c.Node, k, kill).named })
 	return slices.ContainsFunc(oomEnds(c.Node, kill.Time.Wall), func(o owner) bool {
 		return slices.ContainsFunc(facts.ContainersOf(o.Pod), func(k facts.Container) bool {
 			s := signsOf(o.Pod, c.Node, k, kill)
-			return k.Name == o.Container && s.scored != facts.No && (s.named || !named)
+			atLeastAsWell := s.named || !named
+			return k.Name == o.Container && s.scored != facts.No && atLeastAsWell
 		})
 	})
 }
 
-// othersFit says whether another pod of the node has a container that a kill could as well have been of.
+// othersFit reports whether a container of another pod on the node matches the kill equally well.
 func othersFit(c *facts.Pod, kill kernlog.Kill, own signs) bool {
 	for i := range c.Pods {
 		pod := &c.Pods[i]
@@ -88,7 +88,9 @@ func othersFit(c *facts.Pod, kill kernlog.Kill, own signs) bool {
 			continue
 		}
 		for _, k := range facts.ContainersOf(pod) {
-			if s := signsOf(pod, c.Node, k, kill); s.named && own.named || s.scored == facts.Yes && own.scored == facts.Yes {
+			s := signsOf(pod, c.Node, k, kill)
+			sameName, sameScore := s.named && own.named, s.scored == facts.Yes && own.scored == facts.Yes
+			if sameName || sameScore {
 				return true
 			}
 		}
@@ -101,17 +103,18 @@ func othersFit(c *facts.Pod, kill kernlog.Kill, own signs) bool {
 func likelyOwner(n *facts.Node, kill kernlog.Kill) (owner, bool) {
 	var ended, runs []owner
 	id, _, invoked := cgroup.ParseContainerDir(kill.InvokedIn)
-	invoked = invoked && kill.Constraint == kernlog.ConstraintMemcg // who meets a limit is within it
+	invoked = invoked && kill.Constraint == kernlog.ConstraintMemcg // the process that hits a limit is in that cgroup
 	for i := range n.Pods {
 		pod := &n.Pods[i]
 		for _, k := range facts.ContainersOf(pod) {
 			s, end := signsOf(pod, n, k, kill), k.End()
 			o := owner{Pod: pod, PodUID: string(pod.UID), Container: k.Name}
+			killed := end != nil && end.ExitCode == exits.SIGKILL
 			switch {
 			case invoked && slices.Contains(k.IDs(), id):
 				return o, true
 			case s.scored == facts.No:
-			case end != nil && end.ExitCode == exits.SIGKILL && kill.Time.HasWall && check.Absolute(end.FinishedAt.Sub(kill.Time.Wall)) <= 2*time.Second:
+			case killed && kill.Time.HasWall && check.Absolute(end.FinishedAt.Sub(kill.Time.Wall)) <= 2*time.Second:
 				ended = append(ended, o)
 			case s.strong() && facts.Active(pod):
 				runs = append(runs, o)
@@ -127,9 +130,18 @@ func likelyOwner(n *facts.Node, kill kernlog.Kill) (owner, bool) {
 	return owner{}, false
 }
 
-// endedBySIGKILL says whether the container's last end was such.
+// endedBySIGKILL reports whether the container's last exit code was 137.
 func endedBySIGKILL(o owner) bool {
 	return slices.ContainsFunc(facts.ContainersOf(o.Pod), func(k facts.Container) bool {
 		return k.Name == o.Container && k.End() != nil && k.End().ExitCode == exits.SIGKILL
 	})
+}
+
+// isProcessOf reports whether a process has one of the names under which a program usually runs.
+func isProcessOf(task, name string) bool {
+	const maxCommLength = 15
+	if name == "postgresql" && task == "postgres" {
+		return true
+	}
+	return task == name[:min(len(name), maxCommLength)] || task == name+"d" || task == name+"-server"
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// ranOutOfLow says whether an OOM of the node was one of such a kernel, and how much low memory it has.
+// ranOutOfLow reports whether a node OOM happened on a 32-bit kernel with high memory, and returns the size of its low memory.
 func ranOutOfLow(k kernlog.Kill) (low string, ok bool) {
 	if !k.Global || k.HighMemPages == 0 || k.HighMemPages >= k.RAMPages {
 		return "", false
@@ -16,7 +16,7 @@ func ranOutOfLow(k kernlog.Kill) (low string, ok bool) {
 	return check.Bytes((k.RAMPages - k.HighMemPages) * k.PageKB() * 1024), true
 }
 
-// lowMemory says it of the kill that a verdict rests on.
+// lowMemory is [ranOutOfLow] for the verdict's last kill.
 func (v oomVerdict) lowMemory() (string, bool) {
 	if n := len(v.kills); n > 0 && v.limit == limitNode {
 		return ranOutOfLow(v.kills[n-1].Kill)

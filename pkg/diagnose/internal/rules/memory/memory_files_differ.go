@@ -18,7 +18,7 @@ func init() {
 	nodeRule(nodeMemoryFilesDiffer, report.MemoryFilesDifferFromSpec)
 }
 
-// memoryFilesDifferFromSpec compares the files of a pod and its containers with all that their resources can have made of them.
+// memoryFilesDifferFromSpec compares the cgroup files of a pod and its containers with every value that their resources can produce.
 func memoryFilesDifferFromSpec(c *facts.Pod) []report.Finding {
 	if !c.RulesExact || c.ConfigErr != nil {
 		return diagnosis.FilesDiffer(c, report.MemoryFilesDifferFromSpec, "memory.max")
@@ -26,7 +26,7 @@ func memoryFilesDifferFromSpec(c *facts.Pod) []report.Finding {
 	return slices.Concat(diagnosis.FilesDiffer(c, report.MemoryFilesDifferFromSpec, "memory.max", "memory.low", "memory.min", "memory.oom.group"), swapDiffers(c), tooFewHugePages(c), pidsDiffer(c))
 }
 
-// harmless makes context of differences that hold nothing back now.
+// harmless lowers differences that have no effect now to Info.
 func harmless(differs []report.Finding) []report.Finding {
 	for i := range differs {
 		differs[i].Severity = report.Info
@@ -34,8 +34,8 @@ func harmless(differs []report.Finding) []report.Finding {
 	return differs
 }
 
-// pidsDiffer compares the pod's limit of processes with podPidsLimit. A pod keeps the one that it was made with, and a limit that
-// is met has a finding of its own.
+// pidsDiffer compares the pod's pids.max with podPidsLimit. A pod keeps the limit that it was created with, and hitting the limit
+// has its own finding.
 func pidsDiffer(c *facts.Pod) []report.Finding {
 	if c.GroupsErr != nil || c.Ended() {
 		return nil
@@ -48,17 +48,16 @@ func pidsDiffer(c *facts.Pod) []report.Finding {
 	return nil
 }
 
-// swapDiffers speaks of containers that are swapped out beyond what the kubelet allows
-// them: the limit is lost, for one when systemd, whose unit has none, is reloaded.
+// swapDiffers reports containers that use more swap than the kubelet allows. The limit is lost when systemd reloads, for example.
 func swapDiffers(c *facts.Pod) []report.Finding {
 	var out []report.Finding
 	for _, k := range c.Containers() {
-		g, stands := c.ContainerGroup(k.Name)
-		if !stands {
+		g, exists := c.ContainerGroup(k.Name)
+		if !exists {
 			continue
 		}
 		used, err := g.MemorySwapCurrent()
-		if err != nil || used == 0 && c.SwapCapacity() <= 0 {
+		if noSwap := used == 0 && c.SwapCapacity() <= 0; err != nil || noSwap {
 			continue
 		}
 		for _, want := range swapWants(c, k.Name) {
@@ -83,8 +82,8 @@ func swapDiffers(c *facts.Pod) []report.Finding {
 	return out
 }
 
-// swapWants are what the container's files may hold, by the swap behaviour of now and by the other one, and by the rules
-// of an older kubelet: a running container keeps what it was started with.
+// swapWants are the values that the container's files may have under either swapBehavior and under an older kubelet, because a
+// running container keeps what it was started with.
 func swapWants(c *facts.Pod, container string) []cgroup.FileValues {
 	wants := c.ContainerWants(container)
 	other := c.Settings(c.UID)
@@ -103,8 +102,8 @@ func swapWants(c *facts.Pod, container string) []cgroup.FileValues {
 	return wants
 }
 
-// tooFewHugePages speaks of a limit of huge pages below what was asked for: a program that touches one
-// more gets SIGBUS. More than that does no harm, and containerd sets none on containers.
+// tooFewHugePages reports a huge page limit below the request, at which a program gets SIGBUS. A higher one does no harm, and
+// containerd sets none on containers.
 func tooFewHugePages(c *facts.Pod) []report.Finding {
 	if c.GroupsErr != nil || c.Ended() {
 		return nil
@@ -114,7 +113,8 @@ func tooFewHugePages(c *facts.Pod) []report.Finding {
 		for _, want := range wants {
 			text, err := g.Text(want.File)
 			limit, errLimit := strconv.ParseUint(text, 10, 64)
-			if !strings.HasPrefix(want.File, "hugetlb.") || err != nil || errLimit != nil && text != "max" {
+			unparsable := errLimit != nil && text != "max"
+			if !strings.HasPrefix(want.File, "hugetlb.") || err != nil || unparsable {
 				continue
 			}
 			enough := slices.ContainsFunc(want.Accept, func(v cgroup.Value) bool {
@@ -130,15 +130,14 @@ func tooFewHugePages(c *facts.Pod) []report.Finding {
 	}
 	compare("", "the pod's cgroup", c.Groups.Pod, c.PodWants())
 	for _, k := range c.Containers() {
-		if g, stands := c.ContainerGroup(k.Name); stands {
+		if g, exists := c.ContainerGroup(k.Name); exists {
 			compare(k.Name, "container "+k.Name, g, cgroup.HugePageValues(k.Resources.Requests))
 		}
 	}
 	return out
 }
 
-// nodeMemoryFilesDiffer compares the file of kubepods with what capacity less
-// reservation makes the kubelet write.
+// nodeMemoryFilesDiffer compares memory.max of kubepods with the node's capacity minus its reservations.
 func nodeMemoryFilesDiffer(n *facts.Node) []report.Finding {
 	return diagnosis.KubepodsDiffer(n, report.MemoryFilesDifferFromSpec, "memory.max")
 }

@@ -10,8 +10,8 @@ import (
 
 func init() { podRule(memoryHighHistoryOnly, report.MemoryHighHistoryOnly) }
 
-// memoryHighHistoryOnly speaks of groups that memory.high held back at some time, and does not now as far as the data show:
-// the counter alone tells no time. Where the file itself is wrong, that finding has the count.
+// memoryHighHistoryOnly reports cgroups that memory.high throttled in the past, but not now: the counter has no timestamp. If the
+// file itself is wrong, that finding has the count.
 func memoryHighHistoryOnly(c *facts.Pod) []report.Finding {
 	if len(memoryHighThrottled(c)) > 0 || len(memoryHighDiffers(c)) > 0 {
 		return nil
@@ -19,11 +19,11 @@ func memoryHighHistoryOnly(c *facts.Pod) []report.Finding {
 	var out []report.Finding
 	for _, m := range memoryGroups(c) {
 		times, local, counted := m.Count("high")
-		if !counted || times == 0 || m.IsPod(c) && !local {
+		if ofContainers := m.IsPod(c) && !local; !counted || times == 0 || ofContainers {
 			continue // without memory.events.local the pod's count is that of its containers
 		}
 		if now, _, _ := atMemoryHigh(c, m); now {
-			continue // reclaim copes with it, else there were another finding
+			continue // reclaim keeps up; otherwise there would be another finding
 		}
 		name := "memory.high"
 		f := report.NewFinding(report.MemoryHighHistoryOnly, report.Proven, c.Subject(m.Container), "", memoryCount(c, m, "high", "memory.high throttling events")...)

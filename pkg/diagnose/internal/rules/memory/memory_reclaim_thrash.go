@@ -125,7 +125,7 @@ func thrashCause(c *facts.Pod, m memcg.Group, r refaults) cause {
 	case mostlyFull(m):
 		// Such a program can thrash on its own code for minutes before the OOM kill. The causes are those of a kill.
 		if why = u.cause(); why.text == "" && why.reason == "" {
-			why.most, why.text = report.Likely, fmt.Sprintf("%s holds %s of anonymous memory, which leaves %s for its code and files. An OOM kill may follow", u.name(), memsize.Text(now.anon), memsize.Text(now.file))
+			why.confidence, why.text = report.Likely, fmt.Sprintf("%s holds %s of anonymous memory, which leaves %s for its code and files. An OOM kill may follow", u.name(), memsize.Text(now.anon), memsize.Text(now.file))
 		}
 	default:
 		why.reason, why.shortFix = reasonFilesInUse, "raise the memory limit"

@@ -13,8 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// allocatableOOM speaks of the limit of all pods, or of a QoS class, by its own
-// counter or by the kernel log.
+// allocatableOOM reports OOMs at the limit of kubepods or of a QoS class, from its counter or the kernel log.
 func allocatableOOM(n *facts.Node, kills []nodeKill) []report.Finding {
 	var out []report.Finding
 	for _, g := range groupsOfAllPods(n, kills) {
@@ -91,14 +90,14 @@ func allocatableFinding(n *facts.Node, events memcg.Events, kills []nodeKill) re
 	return f
 }
 
-// sameGroup compares a path of the kernel log, which a node inside a container
-// prefixes, with one of the tree.
+// sameGroup compares a cgroup path in the kernel log with one in the tree. The log has a prefix if the node is a container.
 func sameGroup(logged, path string) bool {
 	a, b := cgroup.ParsePath(logged), cgroup.ParsePath(path)
-	return a.Level == b.Level && a.QOS == b.QOS && a.PodUID == b.PodUID && a.Nested == b.Nested && a.Level != cgroup.Other
+	samePlace := a.Level == b.Level && a.QOS == b.QOS && a.PodUID == b.PodUID
+	return samePlace && a.Nested == b.Nested && a.Level != cgroup.Other
 }
 
-// allocatableArithmetic is how the limit of all pods comes about.
+// allocatableArithmetic derives the limit of kubepods.
 func allocatableArithmetic(n *facts.Node) string {
 	if n.Object == nil || n.ConfigErr != nil {
 		return ""

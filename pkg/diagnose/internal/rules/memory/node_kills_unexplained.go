@@ -13,17 +13,20 @@ import (
 
 func init() { nodeRule(nodeKillsUnexplained, report.OOMCauseUnproven) }
 
-// nodeKillsUnexplained speaks of a log with OOM kills of which none says what ran out: lines that a pager cut, and the
-// "Killed process" of kernels before 5.1, which stands apart from its reason.
+// nodeKillsUnexplained reports a log whose OOM kills do not show what ran out: lines truncated by a pager, or the "Killed process"
+// line of kernels before 5.1, which does not include the reason.
 func nodeKillsUnexplained(n *facts.Node) []report.Finding {
 	if n.Name == "" {
 		return nil
 	}
 	log, err := n.KernelLog()
-	told := func(k kernlog.Kill) bool {
+	hasReason := func(k kernlog.Kill) bool {
 		return k.Global || k.OOMMemcg != "" || k.Constraint != kernlog.ConstraintUnknown
 	}
-	if err != nil || len(log.Kills) == 0 || slices.ContainsFunc(log.Kills, told) || !isOwnLog(n, log) && !mayBeOwnLog(n, log) {
+	if err != nil || len(log.Kills) == 0 || slices.ContainsFunc(log.Kills, hasReason) {
+		return nil
+	}
+	if !isOwnLog(n, log) && !mayBeOwnLog(n, log) {
 		return nil
 	}
 	last, kills := log.Kills[len(log.Kills)-1], check.Plural(len(log.Kills), "OOM kill")

@@ -63,7 +63,7 @@ func largestOfBurst(kills []nodeKill) nodeKill {
 	last := kills[len(kills)-1]
 	out := last
 	for _, k := range kills {
-		if within(k.Kill, last.Kill, time.Minute) && heldBy(k.Kill) > 2*heldBy(out.Kill) {
+		if within(k.Kill, last.Kill, time.Minute) && victimBytes(k.Kill) > 2*victimBytes(out.Kill) {
 			out = k
 		}
 	}
@@ -129,7 +129,7 @@ func killsAbovePods(n *facts.Node) (out aboveKills) {
 		path := victimGroup(k)
 		kill := nodeKill{Kill: k, victim: ownerOf(n, path), event: eventOfPID(events, k.PID)}
 		fits := mayBeOwnLog(n, log) && !ofOtherNode(n, kill.victim.PodUID)
-		if kill.victim.Unknown && i >= len(log.Kills)-mostNamed {
+		if kill.victim.Unknown && i >= len(log.Kills)-maxAttributed {
 			if o, ok := likelyOwner(n, k); ok {
 				kill.likelyOf = ", most likely in " + o.Whose()
 				fits = fits || isGlobal && endedBySIGKILL(o)
@@ -235,7 +235,7 @@ func globalOOM(n *facts.Node, kills []nodeKill, explained bool) []report.Finding
 			f.Because = append(f.Because, facts.EventEvidence(e, "the victim's name and PID"))
 		}
 		n.Gaps.AddText("nodes/"+n.Name+"/kernel.log", "the log has no report of this OOM kill", "whether the whole node or one NUMA node ran out of memory, and why this victim was chosen", "")
-		if last.Reason == "SystemOOM" && blursOOMs(n) {
+		if last.Reason == "SystemOOM" && overreportsSystemOOM(n) {
 			f.Cap(report.Possible)
 			f.Headline = fmt.Sprintf("%s, either at pod limits or because the node ran out of memory", check.Plural(count, "OOM kill"))
 			f.Summary = fmt.Sprintf("Events report OOM kills, most recently at %s. This kubelet version reports every kill as SystemOOM, including kills at pod limits; the kernel log distinguishes them.", check.UTC(facts.LastSeen(last)))
@@ -284,17 +284,17 @@ func globalOOM(n *facts.Node, kills []nodeKill, explained bool) []report.Finding
 	if last.Task == "" || len(last.Tasks) == 0 && len(limitHolder(n, largest.Kill)) == 0 && nodepressure.ActsOn(n, nodepressure.SignalMemory) {
 		f.Remedies = slices.Insert(f.Remedies, 0, report.Remedy{Summary: "Find the largest consumer in the kernel's full OOM report and limit it. Otherwise add node memory and set systemReserved.", Steps: nodefix.ReadKills(n)})
 	}
-	tellUnfreed(n, last.Kill, &f)
+	describeUnfreed(n, last.Kill, &f)
 	return []report.Finding{f}
 }
 
 // figures say who died, and who held the memory.
 func (k nodeKill) figures() []report.Figure {
 	out := []report.Figure{{Name: "victim", Text: k.victimText()}}
-	if text := heldMost(k.Kill); text != "" {
+	if text := largestPrograms(k.Kill); text != "" {
 		return append(out, report.Figure{Name: "usage", Text: text})
 	}
-	if held := heldBy(k.Kill); held > 0 {
+	if held := victimBytes(k.Kill); held > 0 {
 		return append(out, report.Figure{Name: "usage", Text: check.Bytes(held) + " by " + quoteName(k.Task) + " at the kill"})
 	}
 	return out

@@ -30,7 +30,7 @@ func ownLimitOf(k kernlog.Kill) (ownLimit, bool) {
 	return ownLimit{k.OOMMemcg, podKill{Kill: k}.limitBytes()}, true
 }
 
-// findOwnLimit is the one that ended a container, by the kernel log or the counters above the pods.
+// findOwnLimit returns the node's own limit if a container was killed at it, by the kernel log or the counters above the pods.
 func findOwnLimit(c *facts.Pod, v oomVerdict) (ownLimit, bool) {
 	if v.limit != limitAbovePods {
 		return ownLimit{}, false
@@ -60,7 +60,7 @@ func (l ownLimit) size() string {
 	return " of " + check.Bytes(l.bytes)
 }
 
-// met says what happened, after the node's name or "the node".
+// met is the predicate of a sentence whose subject is the node.
 func (l ownLimit) met() string {
 	if _, ok := l.container(); ok {
 		return "is itself a container and hit its memory limit" + l.size()
@@ -93,7 +93,7 @@ func (l ownLimit) setTo(mib uint64) (steps change.Steps, ok bool) {
 	}
 }
 
-// remedies raise the limit, and have the kubelet know of it.
+// ownLimitRemedies raise the limit, or make the kubelet account for it.
 func ownLimitRemedies(n *facts.Node, l ownLimit) []report.Remedy {
 	steps, isContainer := l.container()
 	raise := report.Remedy{Summary: "Raise the memory limit of " + path.Base(l.group) + " on the host that runs this node.", Effect: "The kubelet, node services and all pods share that limit."}
@@ -114,7 +114,7 @@ func ownLimitRemedies(n *facts.Node, l ownLimit) []report.Remedy {
 	return out
 }
 
-// ownLimitOOM speaks of kills at the limit of the container that the node is.
+// ownLimitOOM reports kills at the limit of a node that is itself a container.
 func ownLimitOOM(n *facts.Node, kills []nodeKill) []report.Finding {
 	const rows = 4
 	if len(kills) == 0 {
@@ -130,7 +130,7 @@ func ownLimitOOM(n *facts.Node, kills []nodeKill) []report.Finding {
 	if last.Time.HasWall {
 		when = ", most recently at " + check.UTC(last.Time.Wall)
 	}
-	if text := heldMost(last.Kill); text != "" {
+	if text := largestPrograms(last.Kill); text != "" {
 		f.Figures = append(f.Figures, report.Figure{Name: "usage", Text: text})
 	}
 	f.Summary = fmt.Sprintf("The node %s (%s in the kernel log%s). The latest victim was %s of %s", l.met(), check.Plural(len(kills), "OOM"), when, last.process(), last.victim.Whose())
@@ -158,14 +158,15 @@ func holdsPods(n *facts.Node, log kernlog.Log) map[string]bool {
 		inPod := strings.HasPrefix(k.TaskMemcg, l.group+"/") && cgroup.ParsePath(k.TaskMemcg).PodUID != ""
 		// A kubelet alone may be in a slice that the node keeps for its services.
 		isUnit := strings.HasSuffix(l.group, ".slice") || strings.HasSuffix(l.group, ".service")
-		if inPod || slices.ContainsFunc(k.Tasks, func(t kernlog.Task) bool { return t.Name == "pause" || t.Name == "kubelet" && !isUnit }) {
+		runsNode := func(t kernlog.Task) bool { return t.Name == "pause" || (t.Name == "kubelet" && !isUnit) }
+		if inPod || slices.ContainsFunc(k.Tasks, runsNode) {
 			out[l.group] = out[l.group] || ownerOf(n, k.TaskMemcg).Pod != nil
 		}
 	}
 	return out
 }
 
-// ofOtherNode says whether a pod is known to be on another node.
+// ofOtherNode reports whether a pod is known to be on another node.
 func ofOtherNode(n *facts.Node, uid string) bool {
 	pods, _ := n.Snap.Pods()
 	for i := range pods {

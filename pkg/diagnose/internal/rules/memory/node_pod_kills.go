@@ -17,8 +17,7 @@ import (
 
 func init() { nodeRule(nodePodKills, report.PodsOOMKilled) }
 
-// limitKill is an OOM kill at a limit of a container or a pod, as the node's log or
-// node-problem-detector tells of it.
+// limitKill is an OOM kill at a container's or a pod's limit, from the kernel log or an event of node-problem-detector.
 type limitKill struct {
 	task        string
 	at          time.Time
@@ -32,8 +31,7 @@ type limitKill struct {
 	gone        string // the UID of its pod, which the API no longer has
 }
 
-// nodePodKills speaks on the node's report of kills at limits of its containers and pods. They
-// look as if the node lacked memory, and it need not.
+// nodePodKills reports kills at container and pod limits in the node's report. They are easily mistaken for a node memory shortage.
 func nodePodKills(n *facts.Node) []report.Finding {
 	if n.Name == "" {
 		return nil
@@ -105,11 +103,11 @@ func nodePodKills(n *facts.Node) []report.Finding {
 
 // otherVictims counts the first few programs that were killed beside the last one.
 func otherVictims(kills []limitKill) string {
-	const most = 3
+	const maxShown = 3
 	var names []string
 	times := map[string]uint64{}
 	for _, k := range kills {
-		if times[k.task] == 0 && len(names) < most && k.task != kills[len(kills)-1].task {
+		if times[k.task] == 0 && len(names) < maxShown && k.task != kills[len(kills)-1].task {
 			names = append(names, k.task)
 		}
 		times[k.task] += uint64(max(k.times, 1))
@@ -120,8 +118,8 @@ func otherVictims(kills []limitKill) string {
 	return strings.Join(names, ", ")
 }
 
-// mostNamed bounds the kills for whose owner all pods are looked through.
-const mostNamed = 50
+// maxAttributed bounds the kills for which all pods are searched for the owner.
+const maxAttributed = 50
 
 // limitKills are those of the kernel log, else those of node-problem-detector's events.
 func limitKills(n *facts.Node) []limitKill {
@@ -130,23 +128,26 @@ func limitKills(n *facts.Node) []limitKill {
 		own := isOwnLog(n, log)
 		for i, k := range log.Kills {
 			level := cgroup.ParsePath(k.OOMMemcg).Level
-			if k.Constraint != kernlog.ConstraintMemcg || k.OOMMemcg != "" && level != cgroup.Container && level != cgroup.Pod {
+			otherLimit := k.OOMMemcg != "" && level != cgroup.Container && level != cgroup.Pod
+			if k.Constraint != kernlog.ConstraintMemcg || otherLimit {
 				continue
 			}
-			if _, told := reservationMet(n, k); told {
+			if _, atReservation := reservationMet(n, k); atReservation {
 				continue
 			}
 			victim := ownerOf(n, victimGroup(k))
-			if victim.Pod == nil && (!own && !mayBeOwnLog(n, log) || ofOtherNode(n, victim.PodUID)) {
+			foreignLog := !own && !mayBeOwnLog(n, log)
+			if victim.Pod == nil && (foreignLog || ofOtherNode(n, victim.PodUID)) {
 				continue
 			}
-			kill := limitKill{task: victimName(k), ofPod: k.OOMMemcg != "", held: heldBy(k), limit: podKill{Kill: k}.limitBytes(), unsure: victim.Pod == nil && !own || k.Task == "", evidence: killEvidence(podKill{Kill: k}, "a memory limit was reached")}
+			unsure := (victim.Pod == nil && !own) || k.Task == ""
+			kill := limitKill{task: victimName(k), ofPod: k.OOMMemcg != "", held: victimBytes(k), limit: podKill{Kill: k}.limitBytes(), unsure: unsure, evidence: killEvidence(podKill{Kill: k}, "a memory limit was reached")}
 			if k.Time.HasWall {
 				kill.at = k.Time.Wall
 			}
 			if victim.Pod != nil {
 				kill.who, kill.explain = victim.Whose(), change.ExplainPod(victim.Pod.Namespace, victim.Pod.Name)
-			} else if i >= len(log.Kills)-mostNamed {
+			} else if i >= len(log.Kills)-maxAttributed {
 				nameVictim(n, &kill, k)
 			}
 			out = append(out, kill)
@@ -159,14 +160,14 @@ func limitKills(n *facts.Node) []limitKill {
 		if k.Constraint != kernlog.ConstraintMemcg {
 			continue
 		}
-		kill := limitKill{task: victimName(k.Kill), at: k.Time.Wall, held: heldBy(k.Kill), times: int(k.event.Count), evidence: k.quote("kernel log line: a memory limit was reached")}
+		kill := limitKill{task: victimName(k.Kill), at: k.Time.Wall, held: victimBytes(k.Kill), times: int(k.event.Count), evidence: k.quote("kernel log line: a memory limit was reached")}
 		nameVictim(n, &kill, k.Kill)
 		out = append(out, kill)
 	}
 	return out
 }
 
-// nameVictim says whose a victim was that no known pod's cgroup holds.
+// nameVictim attributes a victim whose cgroup belongs to no known pod.
 func nameVictim(n *facts.Node, kill *limitKill, k kernlog.Kill) {
 	if uid := cgroup.ParsePath(victimGroup(k)).PodUID; uid != "" {
 		kill.who = "the pod with UID " + uid

@@ -15,8 +15,7 @@ import (
 
 func init() { nodeRule(nodeUserKills, report.SystemdOOMDKill) }
 
-// nodeUserKills speaks on the node's report of what programs that watch memory from outside the kernel killed there.
-// Nothing of it stands in the API.
+// nodeUserKills reports kills by user-space OOM killers, such as systemd-oomd and earlyoom. The API shows none of them.
 func nodeUserKills(n *facts.Node) []report.Finding {
 	if n.Name == "" {
 		return nil
@@ -25,7 +24,7 @@ func nodeUserKills(n *facts.Node) []report.Finding {
 	var order []kernlog.Killer
 	for _, k := range n.UserKills() {
 		of := byKiller[k.Killer]
-		if slices.ContainsFunc(of[max(0, len(of)-mostNamed):], func(o facts.UserKill) bool { return sameKill(o, k) }) {
+		if slices.ContainsFunc(of[max(0, len(of)-maxAttributed):], func(o facts.UserKill) bool { return sameKill(o, k) }) {
 			continue
 		}
 		if len(of) == 0 {
@@ -44,7 +43,10 @@ func nodeUserKills(n *facts.Node) []report.Finding {
 // repeats what systemd-oomd logged. A pod's cgroup outlives its containers, so it can be killed many times.
 func sameKill(first, later facts.UserKill) bool {
 	apart := first.Time.HasWall && later.Time.HasWall && later.Time.Wall.Sub(first.Time.Wall).Abs() > oomdSlack
-	return first.PID == later.PID && strings.HasSuffix(first.Cgroup, later.Cgroup) && (first.PID != 0 || !apart)
+	if first.PID == 0 && apart {
+		return false
+	}
+	return first.PID == later.PID && strings.HasSuffix(first.Cgroup, later.Cgroup)
 }
 
 func userKillsFinding(n *facts.Node, killer kernlog.Killer, kills []facts.UserKill) report.Finding {
@@ -80,7 +82,7 @@ func userKillsFinding(n *facts.Node, killer kernlog.Killer, kills []facts.UserKi
 	return f
 }
 
-// userVictim names who was killed, as far as the line and the pods tell.
+// userVictim names the process, pod or cgroup that was killed.
 func userVictim(n *facts.Node, k facts.UserKill) string {
 	if k.PID != 0 {
 		return "process " + quoteName(k.Task)

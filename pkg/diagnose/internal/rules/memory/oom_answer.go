@@ -52,7 +52,8 @@ func oomHow(c *facts.Pod, v oomVerdict) string {
 		if v.earlier {
 			return "the node ran out of memory during an earlier run"
 		}
-		if hasNoLimit(c, v.container) && len(v.because) <= 1 && v.line == nil && len(v.kills) == 0 {
+		onlyStatus := len(v.because) <= 1 && !v.logged()
+		if hasNoLimit(c, v.container) && onlyStatus {
 			return "most likely the node ran out of memory; the container has no limit"
 		}
 		if _, other := largerThanVictim(c, v); hasNoLimit(c, v.container) && !other {
@@ -69,6 +70,8 @@ func oomHow(c *facts.Pod, v oomVerdict) string {
 func killedAt(c *facts.Pod, v oomVerdict, limit string) string {
 	k, end := v.container, v.container.End()
 	n, counted := deaths(c, v)
+	firstRun := end == nil && k.Running() && k.Status.RestartCount == 0
+	inferred := v.confidence == report.Likely && !v.logged() && c.GroupsErr != nil
 	switch {
 	case v.earlier && v.mayBeOfLastRun():
 		return "lost a process at " + limit
@@ -84,18 +87,24 @@ func killedAt(c *facts.Pod, v oomVerdict, limit string) string {
 		return text
 	case end != nil && end.ExitCode != exits.SIGKILL && !k.Running():
 		return "lost a process at " + limit
-	case end == nil && k.Running() && k.Status.RestartCount == 0 && c.GroupsErr != nil:
+	case firstRun && c.GroupsErr != nil:
 		return "still running, but lost a process at " + limit
-	case v.limit == limitContainer && v.confidence == report.Likely && v.line == nil && len(v.kills) == 0 && c.GroupsErr != nil:
+	case v.limit == limitContainer && inferred:
 		return "most likely hit " + limit
 	}
 	return "hit " + limit
 }
 
-// mayBeOfLastRun says of a kill that the status does not show that nothing puts it before the container's last run.
+// mayBeOfLastRun reports whether a kill that the status does not show may have happened during the container's last run.
 func (v oomVerdict) mayBeOfLastRun() bool {
 	end := v.container.End()
-	return end != nil && end.Reason != "Unknown" && (!v.line.Time.HasWall || !end.StartedAt.IsZero() && v.line.Time.Wall.After(end.StartedAt.Time))
+	if end == nil || end.Reason == "Unknown" {
+		return false
+	}
+	if !v.line.Time.HasWall {
+		return true
+	}
+	return !end.StartedAt.IsZero() && v.line.Time.Wall.After(end.StartedAt.Time)
 }
 
 // asWritten is a limit as the pod's spec has it, if it does.
@@ -130,9 +139,8 @@ func metLimit(c *facts.Pod, v oomVerdict) uint64 {
 	return 0
 }
 
-// deaths counts how often the container was killed at the limit that it met last.
-// The counters are the pod's: with kills that no limit of the pod explains they do not say
-// it, and with several victims only where these ended as often as the pod had kills.
+// deaths counts the container's kills at the limit that it hit last. The counters are the pod's, so the count is unknown if they
+// include kills at other limits, or if several containers were killed and their exits do not add up to the kills.
 func deaths(c *facts.Pod, v oomVerdict) (uint64, bool) {
 	e := oomOf(c)
 	ooms, okO := e.Slice.InTree("oom")
@@ -140,7 +148,7 @@ func deaths(c *facts.Pod, v oomVerdict) (uint64, bool) {
 	if groups, ok := e.Slice.InTree("oom_group_kill"); ok && groups > 0 {
 		kills = groups
 	}
-	if !okO || !okK || kills == 0 || kills > ooms {
+	if counted := okO && okK; !counted || kills == 0 || kills > ooms {
 		return 0, false
 	}
 	if victims := oomVictims(c, e); len(victims) != 1 {
@@ -186,3 +194,6 @@ func endings(k facts.Container) uint64 {
 	}
 	return n
 }
+
+// logged reports whether the kernel log has the kill.
+func (v oomVerdict) logged() bool { return v.line != nil || len(v.kills) > 0 }

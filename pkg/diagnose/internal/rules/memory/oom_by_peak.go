@@ -15,26 +15,26 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// peak is the most that the pod's cgroup has held, as the kubelet tells it. It outlives the containers, whose own counters end
-// with them.
+// peak is the peak usage of the pod's cgroup, from the kubelet's metrics. Unlike a container's counters, it survives restarts.
 func peak(c *facts.Pod) (uint64, report.Evidence, bool) {
-	g, told := inuse.Counters(c, "")
+	g, measured := inuse.Counters(c, "")
 	peak, whole := kubeletstats.Whole(g.Peak)
-	return peak, report.Evidence{Source: facts.CadvisorSource, Field: kubeletstats.Peak, Value: fmt.Sprint(peak), Means: "peak memory usage of the pod's cgroup"}, told && whole && peak > 0
+	return peak, report.Evidence{Source: facts.CadvisorSource, Field: kubeletstats.Peak, Value: fmt.Sprint(peak), Means: "peak memory usage of the pod's cgroup"}, measured && whole && peak > 0
 }
 
-// atLimit of a limit is a peak that has met it: pages are charged in batches.
+// atLimit is the share of a limit from which a peak counts as reaching it, because pages are charged in batches.
 const atLimit = 0.99
 
-// peakAtLimit says whether the pod has met its limit. Page cache does so too, without a kill.
+// peakAtLimit reports whether the pod has met its limit. Page cache does so too, without a kill.
 func peakAtLimit(c *facts.Pod) (report.Evidence, bool) {
 	peak, e, ok := peak(c)
 	limit, limited := c.MemoryLimit()
-	return e, ok && limited && limit > 0 && float64(peak) >= atLimit*float64(limit)
+	hasLimit := limited && limit > 0
+	return e, ok && hasLimit && float64(peak) >= atLimit*float64(limit)
 }
 
-// peakBelowLimit says that all of the pod never held as much as one container may, so that this one did not meet its limit. A
-// cgroup that was made anew with the node's restart, or a limit that was raised in place, would look the same.
+// peakBelowLimit reports that the whole pod never used as much as this container's limit. A cgroup that was recreated by a reboot,
+// or a limit that was raised in place, would look the same.
 func peakBelowLimit(c *facts.Pod, k facts.Container) (report.Figure, report.Evidence, bool) {
 	peak, e, ok := peak(c)
 	own := memcg.OwnLimits(k)
@@ -44,16 +44,20 @@ func peakBelowLimit(c *facts.Pod, k facts.Container) (report.Figure, report.Evid
 	return report.Figure{Name: "peak", Text: memsize.PartOf(peak, slices.Min(own)) + ", so the container's limit is an unlikely cause"}, e, true
 }
 
-// endedAtPeak says whether SIGKILL ended a container of a pod that has met its limit, and nothing else tells of that end.
+// endedAtPeak reports whether a container exited by SIGKILL in a pod whose peak reached its limit, and nothing else explains it.
 func endedAtPeak(c *facts.Pod, k facts.Container, end *corev1.ContainerStateTerminated) bool {
 	e := oomOf(c)
-	if _, counted := e.Slice.InTree("oom_kill"); counted || end.ExitCode != exits.SIGKILL || end.Reason != "Error" || e.wouldTell(end) || maybeStopped(c, k) {
+	if _, counted := e.Slice.InTree("oom_kill"); counted || end.ExitCode != exits.SIGKILL || end.Reason != "Error" {
+		return false
+	}
+	if e.logWouldShow(end) || maybeStopped(c, k) {
 		return false
 	}
 	_, met := peakAtLimit(c)
 	_, found := whoKilled(c, k, end)
 	_, short := nodeShort(c, end)
-	return met && !found && !short && !killedByOOMD(c, k, end)
+	otherCause := found || short
+	return met && !otherCause && !killedByOOMD(c, k, end)
 }
 
 // limitFromPeak takes the limit from the peak, where no counter of kills was read.

@@ -17,10 +17,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// othersKilled names the other containers that died at the limit of the pod: whoever
-// grows, any of them is killed.
+// othersKilled names the other containers that were killed at the pod's limit, where the victim need not be the one that grew.
 func othersKilled(c *facts.Pod, v oomVerdict, all []oomVerdict) (report.Figure, bool) {
-	const most = 3
+	const maxShown = 3
 	var parts []string
 	for _, o := range all {
 		if v.limit != limitPod || o.limit != limitPod || o.container.Name == v.container.Name {
@@ -35,8 +34,8 @@ func othersKilled(c *facts.Pod, v oomVerdict, all []oomVerdict) (report.Figure, 
 		}
 		parts = append(parts, text)
 	}
-	if len(parts) > most {
-		parts = append(parts[:most], fmt.Sprintf("%d more", len(parts)-most))
+	if len(parts) > maxShown {
+		parts = append(parts[:maxShown], fmt.Sprintf("%d more", len(parts)-maxShown))
 	}
 	return report.FigureOthers.Row(strings.Join(parts, "; ")), len(parts) > 0
 }
@@ -67,7 +66,7 @@ func oomFigures(c *facts.Pod, v oomVerdict) []report.Figure {
 	if life := lifeOf(c, v); life > 0 {
 		out = append(out, report.FigureUptime.Row(check.Lasted(life)+" in the last run"))
 	}
-	if text := wellSince(c, v); text != "" {
+	if text := runningSinceKill(c, v); text != "" {
 		out = append(out, report.Figure{Name: "note", Text: text})
 	}
 	if v.container.Init && !v.container.Sidecar && c.Object.Status.Phase == corev1.PodPending {
@@ -77,7 +76,7 @@ func oomFigures(c *facts.Pod, v oomVerdict) []report.Figure {
 		}
 		out = append(out, waits)
 	}
-	if others := runWithout(c, v); others != "" {
+	if others := survivorText(c, v); others != "" {
 		out = append(out, report.Figure{Name: "note", Text: "restartPolicy Never prevents a restart, and the pod stays Running while " + others})
 	}
 	if livesOn(c, v) {
@@ -90,11 +89,14 @@ func oomFigures(c *facts.Pod, v oomVerdict) []report.Figure {
 	return out
 }
 
-// wellSince says that a kill is long over: the container runs on since its last start, days ago. "" for none.
-func wellSince(c *facts.Pod, v oomVerdict) string {
+// runningSinceKill describes a container that has run for days since its last kill, "" for any other.
+func runningSinceKill(c *facts.Pod, v oomVerdict) string {
 	const long = 48 * time.Hour
 	end := v.container.End()
-	if !v.container.Running() || livesOn(c, v) || end == nil || end.FinishedAt.IsZero() || v.container.Status.State.Running.StartedAt.IsZero() {
+	if !v.container.Running() || livesOn(c, v) {
+		return ""
+	}
+	if end == nil || end.FinishedAt.IsZero() || v.container.Status.State.Running.StartedAt.IsZero() {
 		return ""
 	}
 	if runs := c.At.Sub(v.container.Status.State.Running.StartedAt.Time); runs > long {
@@ -103,9 +105,11 @@ func wellSince(c *facts.Pod, v oomVerdict) string {
 	return ""
 }
 
-// runWithout says which containers keep a pod running whose killed container is not started again, "" for none.
-func runWithout(c *facts.Pod, v oomVerdict) string {
-	if c.Object.Spec.RestartPolicy != corev1.RestartPolicyNever || c.Object.Status.Phase != corev1.PodRunning || v.container.Init || v.container.Status == nil || v.container.Status.State.Terminated == nil {
+// survivorText names a container that keeps the pod Running although the killed one is not restarted, "" for none.
+func survivorText(c *facts.Pod, v oomVerdict) string {
+	runsWithoutRestarts := c.Object.Spec.RestartPolicy == corev1.RestartPolicyNever && c.Object.Status.Phase == corev1.PodRunning
+	terminated := v.container.Status != nil && v.container.Status.State.Terminated != nil
+	if !runsWithoutRestarts || v.container.Init || !terminated {
 		return ""
 	}
 	for _, k := range c.Containers() {
@@ -119,14 +123,14 @@ func runWithout(c *facts.Pod, v oomVerdict) string {
 // tmpfsText is what a fill by memory-backed volumes is called.
 const tmpfsText = "tmpfs and shared memory"
 
-// fillOf is what the kernel counted at the last kill or, as tmpfs outlives who wrote it,
-// what is of that now.
+// fillOf is the memory.stat of the last kill, or the present one if that is mostly tmpfs, which outlives its writer.
 func fillOf(c *facts.Pod, v oomVerdict) (fill, bool) {
 	if v.limit != limitContainer && v.limit != limitPod {
 		return fill{}, false
 	}
 	for _, f := range fillsOf(c) {
-		if f.subject == v.container.Name && f.limit > 0 && (f.group == nil || f.shmem > f.total/2) {
+		describesKill := f.group == nil || f.shmem > f.total/2
+		if f.subject == v.container.Name && f.limit > 0 && describesKill {
 			return f, true
 		}
 	}
@@ -158,7 +162,7 @@ func fillFigure(c *facts.Pod, v oomVerdict) (report.Figure, bool) {
 
 // killTimes are the last few kills, and how many came before them.
 func killTimes(c *facts.Pod, v oomVerdict) string {
-	const most = 4
+	const maxShown = 4
 	var at []time.Time
 	for _, k := range v.kills {
 		if k.Time.HasWall && k.Global == v.kills[len(v.kills)-1].Global {
@@ -168,13 +172,15 @@ func killTimes(c *facts.Pod, v oomVerdict) string {
 	if v.earlier && v.line.Time.HasWall {
 		at = append(at, v.line.Time.Wall)
 	}
-	if end := v.container.End(); len(at) == 0 && !v.earlier && end != nil && (end.Reason == facts.ReasonOOMKilled || v.line != nil) && !end.FinishedAt.IsZero() {
+	end := v.container.End()
+	exitIsKill := end != nil && (end.Reason == facts.ReasonOOMKilled || v.line != nil)
+	if undated := len(at) == 0 && !v.earlier; undated && exitIsKill && !end.FinishedAt.IsZero() {
 		at = append(at, end.FinishedAt.Time)
 	}
 	if len(at) == 0 {
 		return ""
 	}
-	at = at[max(0, len(at)-most):]
+	at = at[max(0, len(at)-maxShown):]
 	text := c.Clocks(at)
 	minutes := slices.CompactFunc(slices.Clone(at), func(a, b time.Time) bool { return a.Truncate(time.Minute).Equal(b.Truncate(time.Minute)) })
 	if n, ok := deaths(c, v); ok && len(minutes) < len(at) { // a time stands for several kills
@@ -187,11 +193,11 @@ func killTimes(c *facts.Pod, v oomVerdict) string {
 	return text
 }
 
-// killCourse are the kills that the kernel log tells the times of, up to when it was read.
+// killCourse is the timeline of the kills in the kernel log, up to the time of collection.
 func killCourse(c *facts.Pod, v oomVerdict) *report.Course {
-	const most = 200
+	const maxShown = 200
 	var out report.Course
-	for _, k := range v.kills[max(0, len(v.kills)-most):] {
+	for _, k := range v.kills[max(0, len(v.kills)-maxShown):] {
 		if k.Time.HasWall {
 			at := metav1.NewTime(k.Time.Wall.UTC())
 			out.Spans = append(out.Spans, report.Span{From: at, To: at, What: report.SpanKilled})
@@ -216,7 +222,9 @@ func lifeOf(c *facts.Pod, v oomVerdict) time.Duration {
 	if v.earlier || end.StartedAt.Unix() <= 0 || end.FinishedAt.Before(&end.StartedAt) {
 		return 0
 	}
-	if _, stale := oomOf(c).killsBefore(end); stale || end.Reason != facts.ReasonOOMKilled && v.line == nil && !oomOf(c).ofID(cgroup.ContainerID(end.ContainerID)) {
+	_, stale := oomOf(c).killsBefore(end)
+	oomKilled := end.Reason == facts.ReasonOOMKilled || v.line != nil || oomOf(c).ofID(cgroup.ContainerID(end.ContainerID))
+	if stale || !oomKilled {
 		return 0
 	}
 	return max(end.FinishedAt.Sub(end.StartedAt.Time), time.Second) // the status has whole seconds
@@ -226,7 +234,8 @@ func lifeOf(c *facts.Pod, v oomVerdict) time.Duration {
 // garbage-collects the dead container.
 func lifeOfFirstRun(c *facts.Pod, v oomVerdict) time.Duration {
 	k, started := v.container, exits.ContainerEvents(c, v.container, "Started")
-	if !k.Running() || k.Status.RestartCount != 1 || len(v.kills) != 1 || !v.kills[0].Time.HasWall || len(started) == 0 {
+	secondRun, oneTimedKill := k.Running() && k.Status.RestartCount == 1, len(v.kills) == 1 && v.kills[0].Time.HasWall
+	if !secondRun || !oneTimedKill || len(started) == 0 {
 		return 0
 	}
 	killed := v.kills[0].Time.Wall
@@ -238,7 +247,7 @@ func lifeOfFirstRun(c *facts.Pod, v oomVerdict) time.Duration {
 
 // swapped is what the processes of the group had in swap at the last kill, beyond the limit that they met.
 func (v oomVerdict) swapped() uint64 {
-	if len(v.kills) == 0 || v.limit != limitContainer && v.limit != limitPod {
+	if atOwnLimit := v.limit == limitContainer || v.limit == limitPod; len(v.kills) == 0 || !atOwnLimit {
 		return 0
 	}
 	k, pages := v.kills[len(v.kills)-1], uint64(0)

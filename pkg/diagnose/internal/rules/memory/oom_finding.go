@@ -96,7 +96,7 @@ func oomFinding(c *facts.Pod, v oomVerdict) (report.Finding, bool) {
 	f.Headline, f.Figures, f.Course = oomHeadline(c, v), oomFigures(c, v), killCourse(c, v)
 	explainVictim(c, &f, v)
 	f.Because = append(f.Because, apartFromEviction(c, v)...)
-	f.Past = wellSince(c, v) != ""
+	f.Past = runningSinceKill(c, v) != ""
 	switch {
 	case len(f.Remedies) > 0:
 	case raisedSince(v):
@@ -330,7 +330,7 @@ func limitFirst(c *facts.Pod, v oomVerdict) []report.Remedy {
 }
 
 // held is the resident memory of the processes that were killed at once, as the kernel's lines have it.
-func (v oomVerdict) held() uint64 { return heldBy(v.last()) }
+func (v oomVerdict) held() uint64 { return victimBytes(v.last()) }
 
 // last is the last kill that the kernel tells of, empty for none.
 func (v oomVerdict) last() kernlog.Kill {

@@ -40,7 +40,7 @@ func replacedAfterKill(c *facts.Pod) []report.Finding {
 		f.Reason, f.Severity, f.Harm = reasonReplacedPod, report.Warning, float64(len(kills))
 		f.Headline = fmt.Sprintf("the previous pod hit the same %s memory limit", limit)
 		var at []time.Time
-		for _, kill := range kills[max(0, len(kills)-mostFigures):] {
+		for _, kill := range kills[max(0, len(kills)-maxFigures):] {
 			at = append(at, kill.Time.Wall)
 		}
 		f.Figures = []report.Figure{report.FigureKilled.Row(fmt.Sprintf("%s, in %s", c.Clocks(at), check.Plural(len(kills), "earlier pod")))}
@@ -64,10 +64,16 @@ func killsOfPredecessors(c *facts.Pod, k facts.Container) []podKill {
 	seen := map[string]bool{}
 	for _, kill := range slices.Backward(oomOf(c).log.Kills) {
 		uid, candidate := cgroup.ParsePath(victimGroup(kill)).PodUID, podKill{Kill: kill}
-		if uid == "" || seen[uid] || podsByUID(c.Node)[uid] != nil || candidate.limitBytes() != own[0] || !kill.Time.HasWall || kill.Time.Wall.After(created.Add(skew)) {
+		inDeletedPod := uid != "" && podsByUID(c.Node)[uid] == nil
+		beforeCreation := kill.Time.HasWall && !kill.Time.Wall.After(created.Add(skew))
+		if !inDeletedPod || seen[uid] {
 			continue
 		}
-		if len(out) == 0 && created.Sub(kill.Time.Wall) > soon || kill.Time.Wall.Before(c.WorkloadCreated()) {
+		if candidate.limitBytes() != own[0] || !beforeCreation {
+			continue
+		}
+		latestTooOld := len(out) == 0 && created.Sub(kill.Time.Wall) > soon
+		if latestTooOld || kill.Time.Wall.Before(c.WorkloadCreated()) {
 			break
 		}
 		if slices.ContainsFunc(profile.Of(c, k).Processes, func(p profile.Process) bool { return p.Name == kill.Task }) {

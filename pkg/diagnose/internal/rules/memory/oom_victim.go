@@ -50,10 +50,10 @@ func tellOthers(c *facts.Pod, f *report.Finding, v oomVerdict) {
 	}
 	kill := v.last()
 	if name, ok := largerThanVictim(c, v); ok {
-		f.Figures = slices.Insert(f.Figures, 0, report.Figure{Name: "largest", Text: heldMost(kill)})
+		f.Figures = slices.Insert(f.Figures, 0, report.Figure{Name: "largest", Text: largestPrograms(kill)})
 		f.Remedies = slices.Insert(f.Remedies, 0, report.Remedy{Summary: fmt.Sprintf("Set a memory limit for %s, the largest process. To protect this container, set requests.memory close to its usage.", quoteName(name))})
 	}
-	tellUnfreed(c.Node, kill, f)
+	describeUnfreed(c.Node, kill, f)
 }
 
 func joinText(a, b string) string {

@@ -19,7 +19,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// serviceOOM speaks of processes outside of all pods that were killed at the limit of their own cgroup, such as the kubelet
+// serviceOOM reports processes outside of all pods that were killed at the limit of their own cgroup, such as the kubelet
 // in a slice that its reservation is enforced on. There is a finding for each such limit.
 func serviceOOM(n *facts.Node, kills []nodeKill) []report.Finding {
 	var groups []string
@@ -83,8 +83,8 @@ func serviceFinding(n *facts.Node, group string, kills []nodeKill) report.Findin
 	return f
 }
 
-// ofNoPod says whether the victim of a kill without a cgroup has an oom_score_adj that the kubelet gives no container: those
-// are -997 (-998 of old, and of sandboxes) and 2 to 1000. A process may change its own, so this is no proof.
+// ofNoPod reports whether the victim of a kill without a cgroup has an oom_score_adj that the kubelet gives no container. It assigns
+// -997 (-998 in old versions and to sandboxes) and 2 to 1000. A process may change its own, so this is no proof.
 func ofNoPod(k kernlog.Kill) bool {
 	if !isBare(k) || len(k.Victims) == 0 || !k.Victims[0].HasOOMScoreAdj {
 		return false
@@ -93,8 +93,8 @@ func ofNoPod(k kernlog.Kill) bool {
 	return adj < 2 && adj != guaranteedAdj && adj != guaranteedAdj-1
 }
 
-// reservationMet is the cgroup whose limit such a victim most likely met: the one that the kubelet enforces a reservation of
-// memory on. Of two, the kubelet and the runtime stand in that for Kubernetes, and have an oom_score_adj of -999.
+// reservationMet returns the cgroup whose limit such a victim most likely hit: one with an enforced memory reservation. The kubelet
+// and the runtime have an oom_score_adj of -999, and run in kubeReservedCgroup if there is one.
 func reservationMet(n *facts.Node, k kernlog.Kill) (group string, ok bool) {
 	if k.Constraint != kernlog.ConstraintMemcg || k.OOMMemcg != "" || !ofNoPod(k) {
 		return "", false
@@ -111,7 +111,7 @@ func reservationMet(n *facts.Node, k kernlog.Kill) (group string, ok bool) {
 	return "", false
 }
 
-// enforced is a reservation that the kubelet makes a limit of.
+// enforced is a reservation that the kubelet enforces as a cgroup limit.
 type enforced struct{ field, groupField, enforce, memory string }
 
 // enforcedOn is the reservation whose limit a cgroup has by the kubelet's configuration.
@@ -134,7 +134,7 @@ func enforcedOn(n *facts.Node, group string) (enforced, bool) {
 	return enforced{}, false
 }
 
-// raise doubles the reservation: what is needed above a limit was never seen.
+// raise doubles the reservation, because demand above a limit is unknown.
 func (r enforced) raise(node string, limit uint64) report.Remedy {
 	out := report.Remedy{
 		Summary:  fmt.Sprintf("Raise %s.memory in the kubelet configuration and restart the kubelet.", r.field),
@@ -159,7 +159,8 @@ func raiseUnit(n *facts.Node, group string, limit uint64) report.Remedy {
 			Effect: "The change is lost when the container is recreated, so also set it where the container is defined.",
 		}
 	}
-	if limit == 0 || strings.HasPrefix(unit, "-") || !strings.HasSuffix(unit, ".service") && !strings.HasSuffix(unit, ".slice") && !strings.HasSuffix(unit, ".scope") {
+	isUnit := !strings.HasPrefix(unit, "-") && slices.Contains([]string{".service", ".slice", ".scope"}, path.Ext(unit))
+	if limit == 0 || !isUnit {
 		return report.Remedy{Summary: "Raise the memory limit where " + unit + " is started, or reduce its memory usage."}
 	}
 	return report.Remedy{
@@ -171,7 +172,7 @@ func raiseUnit(n *facts.Node, group string, limit uint64) report.Remedy {
 
 var foreignPattern = regexp.MustCompile(`/(docker|libpod)[/-]([0-9a-f]{64})(\.scope)?(/container)?$`)
 
-// foreignContainer tells a container that no kubelet runs by its cgroup: the tool that did, and its ID.
+// foreignContainer recognizes the cgroup of a Docker or Podman container outside Kubernetes, and returns its ID and the tool.
 func foreignContainer(group string) (id, tool string, ok bool) {
 	m := foreignPattern.FindStringSubmatch(group)
 	if m == nil || strings.Contains(group, "kubepods") {
@@ -180,8 +181,7 @@ func foreignContainer(group string) (id, tool string, ok bool) {
 	return m[2], map[string]string{"docker": "docker", "libpod": "podman"}[m[1]], true
 }
 
-// isOwnService says whether a kill at the limit of a cgroup outside of the pods can only be this node's: its configuration
-// names the cgroup, or the cgroup stands.
+// isOwnService reports whether a cgroup outside the pods belongs to this node: the kubelet configuration names it, or it exists.
 func isOwnService(n *facts.Node, group string) bool {
 	if _, ok := enforcedOn(n, group); ok {
 		return true
@@ -190,7 +190,7 @@ func isOwnService(n *facts.Node, group string) bool {
 	return err == nil && n.TreeErr == nil
 }
 
-// isOwnLog says whether a kernel log is this node's and no other's: it has the node's name, or no name and the release of the
+// isOwnLog reports whether a kernel log is this node's and no other's: it has the node's name, or no name and the release of the
 // node's kernel, or a kill in one of its pods.
 func isOwnLog(n *facts.Node, log kernlog.Log) bool {
 	short := func(name string) string { host, _, _ := strings.Cut(name, "."); return host }
@@ -201,16 +201,17 @@ func isOwnLog(n *facts.Node, log kernlog.Log) bool {
 	if host := short(log.Host); host != "" && slices.Contains(names, host) {
 		return true
 	}
-	if log.Host == "" && log.Release != "" && n.Object != nil && n.Object.Status.NodeInfo.KernelVersion == log.Release && !n.Platform().SharedKernel {
+	sameKernel := log.Release != "" && n.Object != nil && n.Object.Status.NodeInfo.KernelVersion == log.Release
+	if log.Host == "" && sameKernel && !n.Platform().SharedKernel {
 		return true
 	}
 	return slices.ContainsFunc(log.Kills, func(k kernlog.Kill) bool { return ownerOf(n, k.TaskMemcg).Pod != nil })
 }
 
-// mayBeOwnLog says whether nothing in a log speaks of another machine: a host's name, another kernel than the node's, or an
-// end before the node was made.
+// mayBeOwnLog reports whether a log has no sign of another machine: a host name, another kernel, or an end before the node existed.
 func mayBeOwnLog(n *facts.Node, log kernlog.Log) bool {
 	unnamed := log.Host == "" || log.Host == "localhost"
 	older := n.Object != nil && log.Last.HasWall && log.Last.Wall.Before(n.Object.CreationTimestamp.Time)
-	return unnamed && !older && (log.Release == "" || slices.Contains([]string{"", log.Release}, n.Versions().Kernel))
+	otherKernel := log.Release != "" && !slices.Contains([]string{"", log.Release}, n.Versions().Kernel)
+	return unnamed && !older && !otherKernel
 }

@@ -25,8 +25,8 @@ type sizing struct {
 }
 
 func sizingOf(c *facts.Pod, k facts.Container) (sizing, bool) {
-	g, stands := c.ContainerGroup(k.Name)
-	if !stands || !k.Running() || k.Status.State.Running.StartedAt.IsZero() {
+	g, exists := c.ContainerGroup(k.Name)
+	if !exists || !k.Running() || k.Status.State.Running.StartedAt.IsZero() {
 		return sizing{}, false
 	}
 	peak, measured := memcg.PeakOf(c, g)
@@ -47,7 +47,10 @@ func sizingOf(c *facts.Pod, k facts.Container) (sizing, bool) {
 	enough := holds(s.peak.Bytes, files, floor, cacheSettled(c, g))
 	// A run that follows a failure may not have reached what ended the last one.
 	failed := k.End() != nil && k.End().ExitCode != 0
-	if known && counted && !failed && s.limit > saturated(s.peak.Bytes, files)/2*3 && enough < s.limit && !(sampled && t.Growing() && t.Now > s.peak.Bytes/10*9) {
+	stillGrowing := sampled && t.Growing() && t.Now > s.peak.Bytes/10*9
+	oversized := s.limit > saturated(s.peak.Bytes, files)/2*3 && enough < s.limit
+	demandKnown := known && counted && !failed
+	if demandKnown && oversized && !stillGrowing {
 		s.enough = enough
 	}
 	return s, true
@@ -58,7 +61,8 @@ func cacheSettled(c *facts.Pod, g cgroup.Group) bool {
 	events, err := g.MemoryEvents()
 	reached, counted := events.Max()
 	grown, sampled := grownStat(c, memcg.Group{Group: g}, "file")
-	return err == nil && counted && reached == 0 && sampled && grown < memsize.Mi/4
+	neverReclaimed := err == nil && counted && reached == 0
+	return neverReclaimed && sampled && grown < memsize.Mi/4
 }
 
 // filesInUse is the page cache that a lower limit must still hold: all of it, because hot pages stay on the inactive list while
@@ -102,7 +106,8 @@ func reserved(p *profile.Profile, limit, peak uint64) (uint64, bool) {
 	if name == program.Redis { // the next snapshot may double it
 		return max(floor, memsize.RoundUp(2*peak)), true
 	}
-	if s, ok := p.Memory(); ok && s.Fills && floor == 0 && s.Role != program.HeapMax { // a pool of unknown size may not be full yet
+	s, sized := p.Memory()
+	if hasPool := sized && s.Fills && s.Role != program.HeapMax; hasPool && floor == 0 { // a pool of unknown size may not be full yet
 		return 0, false
 	}
 	// The default heap of Node.js follows the limit down to 256Mi.
@@ -143,7 +148,9 @@ func describeSizing(c *facts.Pod, f *report.Finding) {
 	}
 	share := func(s sizing) float64 { return float64(s.peak.Bytes) / float64(max(s.limit, 1)) }
 	for _, k := range c.Containers() {
-		if s, ok := sizingOf(c, k); ok && (spare(s) > spare(best) || spare(best) == 0 && share(s) > share(best)) {
+		s, ok := sizingOf(c, k)
+		fuller := spare(best) == 0 && share(s) > share(best)
+		if ok && (spare(s) > spare(best) || fuller) {
 			best = s
 		}
 	}
@@ -156,17 +163,19 @@ func describeSizing(c *facts.Pod, f *report.Finding) {
 	}
 }
 
-// raisedSince says whether the container has half as much again as at its last kill.
+// raisedSince reports whether the container's limit is at least 1.5 times that of its last kill.
 func raisedSince(v oomVerdict) bool {
 	s, end := v.container.Status, v.container.End()
-	if v.limit != limitContainer || len(v.kills) == 0 || s == nil || s.Resources == nil {
+	if hasResources := s != nil && s.Resources != nil; v.limit != limitContainer || len(v.kills) == 0 || !hasResources {
 		return false
 	}
 	last := v.kills[len(v.kills)-1]
-	return last.limitBytes() > 0 && uint64(s.Resources.Limits.Memory().Value())/3*2 >= last.limitBytes() && (end == nil || last.Time.HasWall && end.FinishedAt.Sub(last.Time.Wall) < killLag)
+	raised := last.limitBytes() > 0 && uint64(s.Resources.Limits.Memory().Value())/3*2 >= last.limitBytes()
+	noLaterExit := end == nil || (last.Time.HasWall && end.FinishedAt.Sub(last.Time.Wall) < killLag)
+	return raised && noLaterExit
 }
 
-// describeRaised says that a kill is dealt with: the pod was resized in place. It stops warning once the container runs.
+// describeRaised describes a kill after which the pod was resized in place. It is no longer a warning once the container runs.
 func describeRaised(c *facts.Pod, v oomVerdict, f *report.Finding) {
 	k := v.container
 	f.Remedies = []report.Remedy{{Summary: fmt.Sprintf("Monitor the container. limits.memory was raised to %s after the last kill.", k.Status.Resources.Limits.Memory())}}

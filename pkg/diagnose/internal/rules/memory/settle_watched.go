@@ -35,7 +35,7 @@ func Settle(c *facts.Pod, demands []watch.Demand) []report.Remedy {
 		}
 		floor, known := reserved(p, limit, d.Peak)
 		enough := max(holds(d.Peak, files, floor, settled), memsize.WithHeadroom(d.Failed))
-		if known && counted && limit > d.Peak/2*3 && enough < limit {
+		if oversized := limit > d.Peak/2*3 && enough < limit; known && counted && oversized {
 			all = append(all, saving{limit - enough, settleWatched(c, k, d, enough)})
 		}
 	}

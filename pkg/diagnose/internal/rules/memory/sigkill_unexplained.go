@@ -17,7 +17,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// unexplained speaks of a SIGKILL of which neither the sender is known nor that it was no OOM kill.
+// unexplained reports a SIGKILL whose sender is unknown, and that may have been an OOM kill.
 func unexplained(c *facts.Pod, k facts.Container, end *corev1.ContainerStateTerminated) report.Finding {
 	f := report.NewFinding(report.SIGKILLUnexplained, report.Proven, c.Subject(k.Name), fmt.Sprintf(
 		"Container %s was terminated by SIGKILL (exit code 137) at %s, and the available data does not show the sender. Possible causes: an OOM kill that the runtime missed, a stop or failed probe whose event has expired, or a user or process on the node.",
@@ -29,14 +29,14 @@ func unexplained(c *facts.Pod, k facts.Container, end *corev1.ContainerStateTerm
 	if _, err := c.KernelLog(); err != nil {
 		f.Remedies = slices.Insert(f.Remedies, 0, report.Remedy{Summary: "Check the kernel log for an OOM kill and the limit that caused it.", Steps: nodefix.ReadKills(c.Node)})
 	}
-	if maybeStopped(c, k) || oomOf(c).wouldTell(end) {
+	if maybeStopped(c, k) || oomOf(c).logWouldShow(end) {
 		return f
 	}
 	const others = "a user or process on the node"
 	short, isShort := nodeShort(c, end)
-	peak, told, below := peakBelowLimit(c, k)
+	peak, peakEvidence, below := peakBelowLimit(c, k)
 	if below && !isShort {
-		f.Figures, f.Because = append(f.Figures, peak), append(f.Because, told)
+		f.Figures, f.Because = append(f.Figures, peak), append(f.Because, peakEvidence)
 	}
 	if !isShort && (below || hasNoLimit(c, k)) {
 		f.Figures = append(f.Figures, report.FigureCause.Row("possibly the node ran out of memory, or the signal came from "+others))
@@ -62,13 +62,14 @@ func unexplained(c *facts.Pod, k facts.Container, end *corev1.ContainerStateTerm
 	return f
 }
 
-// wouldTell says whether the kernel log would have an OOM kill at a container's end. A kernel that has nothing to say writes
-// nothing, so a whole log need not reach beyond it.
-func (e oomEvidence) wouldTell(end *corev1.ContainerStateTerminated) bool {
-	return e.covers(end) || !e.log.Sifted && e.log.Missed == 0 && e.log.First.HasWall && e.log.First.Wall.Before(end.StartedAt.Time)
+// logWouldShow reports whether the kernel log would have an OOM kill at a container's exit. A quiet kernel logs nothing, so a
+// complete log need not extend beyond the exit.
+func (e oomEvidence) logWouldShow(end *corev1.ContainerStateTerminated) bool {
+	complete, startsBeforeRun := !e.log.Sifted && e.log.Missed == 0, e.log.First.HasWall && e.log.First.Wall.Before(end.StartedAt.Time)
+	return e.covers(end) || (complete && startsBeforeRun)
 }
 
-// nodeShort says that the node has next to no memory left now, soon after a container's end.
+// nodeShort reports that the node has almost no memory available, within an hour of a container's exit.
 func nodeShort(c *facts.Pod, end *corev1.ContainerStateTerminated) (report.Evidence, bool) {
 	if c.Snap.Manifest().CapturedAt.Sub(end.FinishedAt.Time) > time.Hour {
 		return report.Evidence{}, false
@@ -85,7 +86,8 @@ func nodeShort(c *facts.Pod, end *corev1.ContainerStateTerminated) (report.Evide
 	return c.FileEvidence("proc/meminfo", "MemAvailable", fmt.Sprintf("%d kB", free>>10), memsize.PartOf(free, mem["MemTotal"])+" is available now"), true
 }
 
-// maybeStopped says whether the kubelet can have sent the signal: for a probe, or as the pod was stopped.
+// maybeStopped reports whether the kubelet can have sent the signal: for a probe, or as the pod was stopped.
 func maybeStopped(c *facts.Pod, k facts.Container) bool {
-	return k.LivenessProbe != nil || k.StartupProbe != nil || c.Object.DeletionTimestamp != nil || c.Object.Status.Reason != "" || len(exits.ContainerEvents(c, k, "Killing")) > 0
+	probed, stopping := k.LivenessProbe != nil || k.StartupProbe != nil, c.Object.DeletionTimestamp != nil || c.Object.Status.Reason != ""
+	return probed || stopping || len(exits.ContainerEvents(c, k, "Killing")) > 0
 }

@@ -22,23 +22,23 @@ func systemOOM(c *facts.Pod) []corev1.Event {
 	}, "SystemOOM")
 }
 
-// blursOOMs says whether the node's kubelet sends that event for every OOM, at whichever limit: before 1.21 it did not understand
-// what kernels from 5.0 on write of the cgroup, and Red Hat's 4.18 writes it too.
-func blursOOMs(n *facts.Node) bool {
+// overreportsSystemOOM reports whether the kubelet sends SystemOOM for kills at cgroup limits too. Before 1.21, it could not parse the cgroup
+// in the reports of Linux 5.0 and later, and of Red Hat's 4.18.
+func overreportsSystemOOM(n *facts.Node) bool {
 	if n.Fault(facts.BlursOOMs) == "" {
 		return false
 	}
 	release := n.Versions().Kernel
 	var major int
 	_, err := fmt.Sscanf(release, "%d.", &major)
-	return err == nil && major >= 5 || strings.Contains(release, ".el8")
+	return (err == nil && major >= 5) || strings.Contains(release, ".el8")
 }
 
 // limitFromSystemOOM takes the limit from such an event at the container's end.
 func limitFromSystemOOM(c *facts.Pod, v *oomVerdict) {
 	v.limit, v.confidence, v.why = limitNode, report.Likely, "the kubelet reported an OOM kill outside any cgroup limit at that time"
 	means := "an OOM kill outside any cgroup limit, within seconds of the exit"
-	if blursOOMs(c.Node) && len(memcg.OwnLimits(v.container)) > 0 && !beyondNode(c, v.container) {
+	if overreportsSystemOOM(c.Node) && len(memcg.OwnLimits(v.container)) > 0 && !beyondNode(c, v.container) {
 		v.limit, v.why = limitContainer, "the kubelet reported an OOM kill at that time, and the container's limit is the first that applies"
 		means = "an OOM kill within seconds of the exit; this kubelet version also reports kills at limits as SystemOOM"
 	}
@@ -59,9 +59,8 @@ func systemOOMNear(c *facts.Pod, at time.Time) []corev1.Event {
 	return out
 }
 
-// endedWithNodeOOM says whether a container ended by SIGKILL when the kubelet saw an OOM of no
-// cgroup's limit, and nothing else is known to have ended it: the runtime does not call every
-// such kill one. Where the pod's counters were read, they tell.
+// endedWithNodeOOM reports whether a container exited by SIGKILL at a SystemOOM event, with no other known cause. The runtime does
+// not report every such kill as OOMKilled. It is false if the pod's counters were read, because they decide.
 func endedWithNodeOOM(c *facts.Pod, k facts.Container, end *corev1.ContainerStateTerminated) bool {
 	if _, counted := oomOf(c).Slice.InTree("oom_kill"); counted || end.ExitCode != exits.SIGKILL || len(systemOOMNear(c, end.FinishedAt.Time)) == 0 {
 		return false
@@ -70,8 +69,8 @@ func endedWithNodeOOM(c *facts.Pod, k facts.Container, end *corev1.ContainerStat
 	return !found || !cause.sure
 }
 
-// limitFromOthers takes it that the node ran out where pods of several workloads were OOM-killed at once. Replicas of one may
-// well meet their limits together, and so may what was just started together.
+// limitFromOthers infers a node OOM if pods of several workloads were OOM-killed at once. Replicas of one workload, and pods that
+// started together, may hit their own limits together.
 func limitFromOthers(c *facts.Pod, v *oomVerdict) bool {
 	const several = 3
 	end := v.container.End()
