@@ -66,11 +66,15 @@ func (r *Removal) cordoned(name string) bool {
 // nodeEffect says what becomes of the node after a fix for f.
 func (r *Removal) nodeEffect(after *Removal, name string, f report.Finding, found []report.Finding, out *report.Check) {
 	v := after.verdictOf(name, found)
-	if v == nil || out.Outcome != report.Clears || !scaledown.Blocks(f) || v.Verdict == report.FateLeaving {
+	if v == nil || v.Verdict == report.FateLeaving {
+		return
+	}
+	if out.Outcome != report.Clears || !scaledown.Blocks(f) {
 		return
 	}
 	open := v.Verdict != report.FateBlocked
 	inGroup := r.NodeNamed(name).NotKarpenters()
+	removedByFix := func() bool { return after.removes(name) && !(f.Code.Has(report.Need) && r.removes(name)) }
 	switch {
 	case open && v.StaysAfter != "" && !after.removes(name):
 		out.Reason, out.Detail = scaledown.ReasonNodeNeeded, "the change frees nothing: the pods fit only by using "+v.StaysAfter+", which is empty and is removed first."
@@ -83,7 +87,7 @@ func (r *Removal) nodeEffect(after *Removal, name string, f report.Finding, foun
 		out.Detail = "Karpenter then replaces the drifted node"
 	case v.Verdict == report.FateReplaced:
 		out.Detail = "Karpenter then replaces the node with " + v.Replacement
-	case open && !inGroup && after.removes(name) && !(f.Code.Has(report.Need) && r.removes(name)):
+	case open && !inGroup && removedByFix():
 		out.Detail = "Karpenter then consolidates the node along with others"
 	case scaledown.Drifted(found):
 		return
@@ -109,8 +113,8 @@ func (r *Removal) nodeEffect(after *Removal, name string, f report.Finding, foun
 
 func (r *Removal) removes(node string) bool { return r.Settlement().Removed(node) }
 
-// mostRounds bounds how often a fix uncovers another blocker, such as the PodDisruptionBudget that is left of two.
-const mostRounds = 3
+// maxRounds bounds how often a fix uncovers another blocker, such as the PodDisruptionBudget that is left of two.
+const maxRounds = 3
 
 // liftAll puts a remedy first in findings[lead] that lifts every blocker of the node, if that frees the node.
 func (r *Removal) liftAll(about report.Subject, findings []report.Finding, lead int) {
@@ -128,14 +132,15 @@ func (r *Removal) joined(about report.Subject, found []report.Finding, lead int,
 	blocker := found[lead]
 	var names []string
 	var parts []report.Remedy
-	for round, in := 0, r; round < mostRounds; round++ {
+	for round, in := 0, r; round < maxRounds; round++ {
 		before := len(parts)
 		for _, f := range found {
 			if !scaledown.Blocks(f) || f.Code.Has(report.Need) {
 				continue
 			}
 			i := slices.IndexFunc(f.Remedies, func(fix report.Remedy) bool {
-				return scaledown.Simulable(f, fix) && !check.Failed(fix) && !(noScaling && scaledown.AddsReplica(fix.Steps))
+				excluded := noScaling && scaledown.AddsReplica(fix.Steps)
+				return scaledown.Simulable(f, fix) && !check.Failed(fix) && !excluded
 			})
 			if i < 0 || !f.Code.Has(report.Simulated|report.Budgeted) {
 				return all, false

@@ -31,8 +31,10 @@ func (r *Removal) poolEffect(after *Removal, out *report.Check) {
 	if unpriced == 0 {
 		saved.HourlyCost = new(scaledown.Rounded(saving))
 	}
+	savesUnpriced := nodes > 0 && unpriced > 0
+	worthwhile := savesMoney(saved) || nodes == 0 || savesUnpriced
 	switch {
-	case len(freed) > 0 && (savesMoney(saved) || nodes == 0 || nodes > 0 && unpriced > 0):
+	case len(freed) > 0 && worthwhile:
 		describeSaving(out, freed, saved)
 	case len(freed)+len(is.Doubts)+len(out.Frees) == 0:
 		out.Reason = scaledown.ReasonFreesNothing

@@ -143,7 +143,8 @@ func remains(f report.Finding, found []report.Finding) *report.Check {
 		if scaledown.Persists(f, left) {
 			out.Outcome, out.Reason, out.Detail = report.Fails, "StillBlocked", "the change does not resolve this."
 		}
-		if !scaledown.Blocks(left) || drifted && scaledown.OnlyConsolidation(left) || slices.Contains(out.Remaining, left.Code) {
+		bypassed := drifted && scaledown.OnlyConsolidation(left)
+		if !scaledown.Blocks(left) || bypassed || slices.Contains(out.Remaining, left.Code) {
 			continue
 		}
 		out.Remaining = append(out.Remaining, left.Code)

@@ -21,8 +21,10 @@ func foldBlockers(blockers []scaledown.Cause, findings []report.Finding, lead in
 		joined, freed = fix.Check.Reason == scaledown.ReasonAllBlockers, len(fix.Check.Frees) > 0
 	}
 	for i, f := range findings {
-		settled := needed || joined || f.Code.Has(report.Need) && (freed || f.Consequence)
-		if i != lead && (scaledown.CoveredByNeed(findings[lead], f) || scaledown.Blocks(f) && settled) {
+		mootNeed := f.Code.Has(report.Need) && (freed || f.Consequence)
+		settled := needed || joined || mootNeed
+		settledBlocker := scaledown.Blocks(f) && settled
+		if i != lead && (scaledown.CoveredByNeed(findings[lead], f) || settledBlocker) {
 			findings[i].Repeats = true
 		}
 	}
@@ -38,7 +40,11 @@ func foldBlockers(blockers []scaledown.Cause, findings []report.Finding, lead in
 // withholdFutileFix takes the edits out of an answer's fix, unless the simulation says that they free the node. The findings keep them.
 func withholdFutileFix(node report.NodeVerdict, blockers []scaledown.Cause, d *check.Draft) {
 	fix := check.FixOf(d.Remedies)
-	if fix == nil || len(fix.Edits) == 0 || fix.Check == nil || len(fix.Check.Frees) > 0 || !scaledown.Simulated(d.Finding) || !scaledown.Blocks(d.Finding) {
+	if fix == nil || len(fix.Edits) == 0 {
+		return
+	}
+	freesNothing := fix.Check != nil && len(fix.Check.Frees) == 0
+	if !freesNothing || !scaledown.Simulated(d.Finding) || !scaledown.Blocks(d.Finding) {
 		return
 	}
 	var names []string

@@ -16,7 +16,7 @@ import (
 // showsPods reports whether the pods of a node matter more than the finding that leads: it has no current fault of its own.
 func showsPods(lead report.Finding) bool {
 	minor := lead.Past || lead.Code == report.NodeImpaired || lead.Code.Has(report.EndsPod)
-	return lead.Code.Has(report.Coverage) || minor && lead.Severity == report.Info
+	return lead.Code.Has(report.Coverage) || (minor && lead.Severity == report.Info)
 }
 
 // describePods leads the answer about a node with the pods that were killed, evicted, rejected, misplaced or not started there:
@@ -65,14 +65,14 @@ func podsBeforeMinor(n *facts.Node, findings []report.Finding) []report.Finding 
 // podProblems are the most severe finding about the resources of each pod, the worst first. A loop can leave thousands of rejected
 // pods, so not all of them are asked. Their cgroups and events are not used, because a question about a node does not read them.
 func podProblems(n *facts.Node) (out []report.Finding) {
-	const mostEnded = 30
+	const maxEnded = 30
 	ended := map[string]int{}
 	for i := range n.Pods {
 		pod := &n.Pods[i]
 		down := endedLately(n, pod) || waitsToStart(pod)
 		if down {
 			like := fmt.Sprint(facts.Active(pod), facts.Refused(pod.Status), pod.Status.Reason == facts.ReasonEvicted)
-			if ended[like]++; ended[like] > mostEnded {
+			if ended[like]++; ended[like] > maxEnded {
 				continue
 			}
 		} else if !facts.Active(pod) {
@@ -80,7 +80,7 @@ func podProblems(n *facts.Node) (out []report.Finding) {
 		}
 		unread := facts.NewUnreadPod(n, pod)
 		unread.WithoutEvents = true
-		found := applyOnly(podRules, unread, func(code report.Code) bool { return code == report.NUMASplit || down && code.Has(report.EndsPod) })
+		found := applyOnly(podRules, unread, func(code report.Code) bool { return code == report.NUMASplit || (down && code.Has(report.EndsPod)) })
 		if check.Order(found); len(found) > 0 && found[0].Severity != report.Info {
 			out = append(out, entitle(unread, found[:1])...)
 		}

@@ -25,12 +25,13 @@ func describePool(about string, pool *report.PoolSummary, findings []report.Find
 	case f.Code.Has(report.Need) && scaledown.NeededNodes(pool) > 0:
 		needed := scaledown.NeededNodes(pool)
 		headline, out.Figures = of(needed)+check.Verb(needed, " is", " are")+" needed with current requests and settings", nil
-		if fix := check.FixOf(out.Remedies); fix == nil || len(fix.Edits) == 0 || fix.Check != nil && fix.Check.Reason == scaledown.ReasonFreesNothing {
+		if !mayFreeNodes(out.Remedies) {
 			out.Remedies = []report.Remedy{{Summary: "No change is needed, unless the pods can run with lower requests or fewer scheduling constraints."}}
 		}
 	case removable(f):
 		headline, out.Figures = "no known blocker on "+of(scaledown.CountNodes(pool, func(v report.NodeVerdict) bool {
-			return (v.Verdict == report.FateDeleted || v.Verdict == report.FateReplaced) && v.StaysAfter == "" && len(v.Blockers) == 0
+			removed := v.Verdict == report.FateDeleted || v.Verdict == report.FateReplaced
+			return removed && v.StaysAfter == "" && len(v.Blockers) == 0
 		})), nil
 		out.Title, out.Remedies = "", nil
 	case f.Subject.Kind == "Node" && scaledown.AboutSize(f):
@@ -46,13 +47,23 @@ func describePool(about string, pool *report.PoolSummary, findings []report.Find
 	for i, other := range findings {
 		listed := slices.ContainsFunc(pool.Causes, func(c report.PoolCause) bool { return c.Code == other.Code })
 		moot := other.Code.Has(report.Liftable) && other.Role == report.RoleContext
-		if i != lead && (listed || moot || other.Code.Has(report.Need|report.InPoolSummary) || scaledown.CoveredByNeed(f, other)) {
+		summarized := listed || moot || other.Code.Has(report.Need|report.InPoolSummary)
+		if i != lead && (summarized || scaledown.CoveredByNeed(f, other)) {
 			findings[i].Repeats = true
 		}
 	}
 }
 
-// sizeText is the size of a pool now, and where it settles.
+// mayFreeNodes reports whether the shown fix has edits that are not known to be futile.
+func mayFreeNodes(remedies []report.Remedy) bool {
+	fix := check.FixOf(remedies)
+	if fix == nil || len(fix.Edits) == 0 {
+		return false
+	}
+	return fix.Check == nil || fix.Check.Reason != scaledown.ReasonFreesNothing
+}
+
+// poolSizeText is the size of a pool now, and where it settles.
 func poolSizeText(pool *report.PoolSummary) string {
 	size := func(s report.PlanSize) string {
 		if cost := scaledown.CostText(s); cost != "" {

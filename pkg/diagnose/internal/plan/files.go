@@ -36,8 +36,8 @@ type Workload struct {
 	Template corev1.PodTemplateSpec
 }
 
-// mostReplicas bounds the pods that one file adds.
-const mostReplicas = 50_000
+// maxReplicas bounds the pods that one file adds.
+const maxReplicas = 50_000
 
 // tryFiles makes the files the plan's only step.
 func (s *search) tryFiles(out *report.Plan) (*outcome, error) {
@@ -186,7 +186,8 @@ func hashedChanges(a, b *karpenter.NodeClaimTemplate) (fields []string) {
 func (w *world) rollOut(l Workload) (exists bool, err error) {
 	owned := func(pod *corev1.Pod) bool {
 		ref, _ := workload.Of(&pod.ObjectMeta)
-		return ref.Name == l.Name && ref.Namespace == l.Namespace && ref.Kind.Kind == l.Kind.Kind && facts.Active(pod)
+		sameWorkload := ref.Name == l.Name && ref.Namespace == l.Namespace && ref.Kind.Kind == l.Kind.Kind
+		return sameWorkload && facts.Active(pod)
 	}
 	var old []*corev1.Pod
 	for pod := range w.Pods {
@@ -200,8 +201,8 @@ func (w *world) rollOut(l Workload) (exists bool, err error) {
 	if l.Replicas != nil {
 		replicas = int(*l.Replicas)
 	}
-	if replicas < 0 || replicas > mostReplicas {
-		return false, fmt.Errorf("spec.replicas must be from 0 to %d", mostReplicas)
+	if replicas < 0 || replicas > maxReplicas {
+		return false, fmt.Errorf("spec.replicas must be from 0 to %d", maxReplicas)
 	}
 	stays := map[*corev1.Pod]*corev1.Pod{}
 	w.Known.Pending = slices.DeleteFunc(slices.Clone(w.Known.Pending), owned)
@@ -260,9 +261,9 @@ func (l *Workload) pod(i int, was *corev1.Pod) *corev1.Pod {
 
 // needsNoMore reports whether the node of the old pod takes the new one.
 func needsNoMore(pod, was *corev1.Pod) bool {
-	had := podresource.PodRequests(was, podresource.PodResourcesOptions{})
+	before := podresource.PodRequests(was, podresource.PodResourcesOptions{})
 	for name, q := range podresource.PodRequests(pod, podresource.PodResourcesOptions{}) {
-		if q.Cmp(had[name]) > 0 {
+		if q.Cmp(before[name]) > 0 {
 			return false
 		}
 	}
@@ -270,7 +271,14 @@ func needsNoMore(pod, was *corev1.Pod) bool {
 	lost := slices.ContainsFunc(was.Spec.Tolerations, func(t corev1.Toleration) bool {
 		return t.TolerationSeconds == nil && !slices.ContainsFunc(pod.Spec.Tolerations, func(u corev1.Toleration) bool { return t.MatchToleration(&u) })
 	})
+	return !lost && len(pod.Spec.ResourceClaims) <= len(was.Spec.ResourceClaims) && !addsConstraint(&pod.Spec, &was.Spec)
+}
+
+// addsConstraint reports whether a spec has an affinity, node selector or topology spread that the old one lacks.
+func addsConstraint(spec, old *corev1.PodSpec) bool {
 	same := equality.Semantic.DeepEqual
-	return !lost && len(pod.Spec.ResourceClaims) <= len(was.Spec.ResourceClaims) && (pod.Spec.Affinity == nil || same(pod.Spec.Affinity, was.Spec.Affinity)) && (pod.Spec.NodeSelector == nil || same(pod.Spec.NodeSelector, was.Spec.NodeSelector)) &&
-		(pod.Spec.TopologySpreadConstraints == nil || same(pod.Spec.TopologySpreadConstraints, was.Spec.TopologySpreadConstraints))
+	affinity := spec.Affinity != nil && !same(spec.Affinity, old.Affinity)
+	selector := spec.NodeSelector != nil && !same(spec.NodeSelector, old.NodeSelector)
+	spread := spec.TopologySpreadConstraints != nil && !same(spec.TopologySpreadConstraints, old.TopologySpreadConstraints)
+	return affinity || selector || spread
 }

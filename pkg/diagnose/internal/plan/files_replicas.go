@@ -54,7 +54,7 @@ func (s *search) followHPA(l *Workload, applied *report.PlanApplied) (note strin
 	for i := range s.Files.HPAs {
 		edited = edited || hpa.HorizontalPodAutoscaler == &s.Files.HPAs[i]
 	}
-	if from < 0 || from == len(pods) && !resized && !edited {
+	if unchanged := from == len(pods) && !resized && !edited; from < 0 || unchanged {
 		return "", false
 	}
 	f := hpa.Settle(pod, from, loadOf(pods, s.usage.sampled))
@@ -64,7 +64,8 @@ func (s *search) followHPA(l *Workload, applied *report.PlanApplied) (note strin
 		replicas.After = &f.Replicas
 	}
 	applied.Replicas = append(applied.Replicas, replicas)
-	return describeForecast(hpa, f, name, len(pods)), len(pods) > 0 && (f.Replicas > len(pods) || f.Unknown && resized || f.NoRequest != "")
+	unpredictable := (f.Unknown && resized) || f.NoRequest != ""
+	return describeForecast(hpa, f, name, len(pods)), len(pods) > 0 && (f.Replicas > len(pods) || unpredictable)
 }
 
 func describeForecast(hpa *facts.HPA, f facts.Forecast, name string, now int) string {

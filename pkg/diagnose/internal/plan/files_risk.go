@@ -40,13 +40,13 @@ func (s *search) rolloutRisk(l *Workload) report.Risk {
 		return report.PodsMove
 	}
 	pod := s.withInjected(l, pods)
-	had, has := amountsOf(podresource.PodRequests(pods[0], podresource.PodResourcesOptions{})), amountsOf(podresource.PodRequests(pod, podresource.PodResourcesOptions{}))
+	before, after := amountsOf(podresource.PodRequests(pods[0], podresource.PodResourcesOptions{})), amountsOf(podresource.PodRequests(pod, podresource.PodResourcesOptions{}))
 	switch {
 	case of != nil && of.Template.Annotations[karpenter.DoNotDisruptAnnotation] != "" && pod.Annotations[karpenter.DoNotDisruptAnnotation] == "":
 		return report.Protection
-	case of != nil && of.RolloutCausesDowntime() && has != had:
+	case of != nil && of.RolloutCausesDowntime() && after != before:
 		return report.Downtime
-	case has[0] < had[0] || has[1] < had[1]:
+	case after[0] < before[0] || after[1] < before[1]:
 		return report.LowerRequests
 	}
 	return report.PodsMove
@@ -88,7 +88,8 @@ func (s *search) interruptions(after *outcome) string {
 	for i := range s.Files.NodePools {
 		pool := &s.Files.NodePools[i]
 		old := s.start.world.Cluster.Pools[pool.Name]
-		if old != nil && allowsSpot(pool) && !allowsSpot(old) || old == nil && after.launchesSpot(pool.Name) {
+		widened := old != nil && allowsSpot(pool) && !allowsSpot(old)
+		if newSpotPool := old == nil && after.launchesSpot(pool.Name); widened || newSpotPool {
 			names["NodePool "+pool.Name] = true
 		}
 	}

@@ -34,7 +34,7 @@ var (
 	byPeak   = margins{farAbove: 2, headroom: 1.25}
 )
 
-// warmedUp is the age from which on a sample of a container says anything.
+// warmedUp is the age at which a container's usage becomes representative.
 const warmedUp = 10 * time.Minute
 
 // Why a request stays.
@@ -118,7 +118,11 @@ func (s *search) searchedNodes() []*disruption.Node {
 	}
 	return slices.DeleteFunc(slices.Clone(w.Cluster.Nodes), func(n *disruption.Node) bool {
 		pool, _ := n.NodePool()
-		return n.Node == nil || !inGroups[n.Node.Name] && (!n.Managed() || !s.searches(pool))
+		if n.Node == nil {
+			return true
+		}
+		inPool := n.Managed() && s.searches(pool)
+		return !inGroups[n.Node.Name] && !inPool
 	})
 }
 
@@ -256,11 +260,12 @@ func (s *search) busiest(pods []*corev1.Pod, container string, r corev1.Resource
 	for _, pod := range pods {
 		used, measured := s.usage.sampled(pod, container, r)
 		status := facts.StatusOf(pod.Status.ContainerStatuses, container)
+		restarted := status != nil && status.State.Running != nil && status.State.Running.StartedAt.After(warm)
 		switch most = max(most, used); {
 		case p.daily:
 		case !measured:
 			return 0, staysUnmeasured
-		case pod.CreationTimestamp.After(warm) || status != nil && status.State.Running != nil && status.State.Running.StartedAt.After(warm):
+		case pod.CreationTimestamp.After(warm) || restarted:
 			return 0, staysYoung
 		}
 	}
@@ -277,7 +282,8 @@ func (s *search) keepsReplicas(d *demand, pods []*corev1.Pod, resized *corev1.Po
 		return true
 	}
 	points := hpa.ScalingPoints(pods[0], resized)
-	if least, most, known := hpa.Bounds(); len(points) == 0 || known && least == most {
+	least, most, known := hpa.Bounds()
+	if pinned := known && least == most; len(points) == 0 || pinned {
 		return true
 	}
 	if f := hpa.Settle(resized, len(pods), loadOf(pods, d.most(&s.usage))); f.Unknown || f.Replicas > len(pods) {
@@ -293,7 +299,8 @@ func (s *search) rejected(namespace string, r corev1.ResourceName, request, limi
 	return slices.ContainsFunc(ranges, func(lr corev1.LimitRange) bool {
 		return lr.Namespace == namespace && slices.ContainsFunc(lr.Spec.Limits, func(item corev1.LimitRangeItem) bool {
 			ratio, bounded := item.MaxLimitRequestRatio[r]
-			return request.Cmp(item.Min[r]) < 0 || bounded && limit.AsApproximateFloat64() > ratio.AsApproximateFloat64()*request.AsApproximateFloat64()
+			exceedsRatio := bounded && limit.AsApproximateFloat64() > ratio.AsApproximateFloat64()*request.AsApproximateFloat64()
+			return request.Cmp(item.Min[r]) < 0 || exceedsRatio
 		})
 	})
 }

@@ -127,10 +127,10 @@ func (d *demand) measure(u *usage, pod *corev1.Pod, requested amounts) (measured
 	return true
 }
 
-// A plan lists up to mostListed workloads whose idle requests fill leastListed of a node.
+// A plan lists up to maxListed workloads whose idle requests fill minListedShare of a node.
 const (
-	mostListed  = 10
-	leastListed = 0.05
+	maxListed      = 10
+	minListedShare = 0.05
 )
 
 // requests sums up requests and usage, and says what the steps do with the most idle workloads.
@@ -142,7 +142,7 @@ func (s *search) requests(steps []step) *report.PlanRequests {
 		requested.add(d.requested)
 		used.add(d.used)
 		measured, out.Peaks = measured+d.measured, out.Peaks || len(d.peaks) > 0
-		if d.idle >= leastListed && len(out.Workloads) < mostListed {
+		if d.idle >= minListedShare && len(out.Workloads) < maxListed {
 			out.Workloads = append(out.Workloads, s.listed(d, steps))
 		}
 	}

@@ -33,7 +33,7 @@ func (s *search) kept(o *outcome) []report.PlanKept {
 		if len(causes) == 0 {
 			causes = append(causes, neededFor(v, pool))
 		}
-		if len(v.Blockers) == 0 && !v.NoBudget && v.Node.Managed() && v.Node.NodeClaim.IsTrue(karpenter.ConditionDrifted) {
+		if unblocked := len(v.Blockers) == 0 && !v.NoBudget; unblocked && v.Node.Managed() && v.Node.NodeClaim.IsTrue(karpenter.ConditionDrifted) {
 			causes = append(causes, report.PlanKept{Reason: "DriftNotReplaced", Key: "NodePool " + pool, Detail: "explain nodepool says why"})
 		}
 		for _, cause := range causes {

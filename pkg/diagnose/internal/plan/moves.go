@@ -54,7 +54,8 @@ func (s *search) moves(from *outcome) (moves []*move, protections []*proposal) {
 		name, _ := v.Node.NodePool()
 		if pool := from.world.Cluster.Pools[name]; pool != nil && s.searches(name) {
 			lifting, ok := x.lifting(v, pool)
-			m.note(lifting, v.NoBudget && x.openBudget(pool, v.Reason) == nil || slices.ContainsFunc(v.Blockers, func(b disruption.Blocker) bool { return !b.Until.IsZero() }))
+			waitsForWindow := v.NoBudget && x.openBudget(pool, v.Reason) == nil
+			m.note(lifting, waitsForWindow || slices.ContainsFunc(v.Blockers, func(b disruption.Blocker) bool { return !b.Until.IsZero() }))
 			if ok {
 				m.addFor(v.Node, lifting, x.helping(v, pool))
 			}
@@ -93,7 +94,7 @@ func (m *mover) note(lifting []*proposal, waits bool) {
 // addFor adds the fixes that a node needs: alone, with each that may help, and with all of those.
 func (m *mover) addFor(n *disruption.Node, needed, helping []*proposal) {
 	all, on := helping, m.oversizedOn[n.Name()]
-	if i := slices.IndexFunc(on, func(z *sizing) bool { return z.worth >= m.leastStep && z.left(m.world) }); i >= 0 && len(needed) > 0 {
+	if i := slices.IndexFunc(on, func(z *sizing) bool { return z.worth >= m.minStepSaving && z.left(m.world) }); i >= 0 && len(needed) > 0 {
 		helping = append(slices.Clip(helping), on[i].fix)
 	}
 	if m.large && len(needed) > 0 { // a fix of no more risk gets its turn once the node is unblocked
@@ -105,7 +106,7 @@ func (m *mover) addFor(n *disruption.Node, needed, helping []*proposal) {
 		sets = append(sets, append(slices.Clip(needed), f))
 	}
 	for _, fixes := range sets {
-		if len(fixes) > 0 && len(fixes) <= mostTogether {
+		if len(fixes) > 0 && len(fixes) <= maxFixesPerNode {
 			m.add(fixes, n)
 			if second := fallbacks(fixes); second != nil {
 				m.add(second, n)

@@ -84,7 +84,7 @@ func newSearch(c *scaledown.Cluster, o Options) *search {
 	s := &search{Options: o, facts: c, workloads: readWorkloads(c.Snap), protected: map[types.NamespacedName]*corev1.Pod{}, podsOf: map[string][]*corev1.Pod{}}
 	w := world{scaledown.OverlayOf(c)}
 	w.addGroups(c)
-	s.large, s.limit = len(w.Cluster.Nodes) > largeCluster, max(mostEffort, effortAPod*len(c.Pods))
+	s.large, s.limit = len(w.Cluster.Nodes) > largeCluster, max(maxEffort, effortPerPod*len(c.Pods))
 	for pod := range w.Pods {
 		if _, has := pod.Annotations[karpenter.DoNotDisruptAnnotation]; has {
 			s.protected[types.NamespacedName{Namespace: pod.Namespace, Name: pod.Name}] = pod
@@ -98,7 +98,7 @@ func newSearch(c *scaledown.Cluster, o Options) *search {
 	s.measure = scaledown.Measure(now)
 	average := s.measure(now) / float64(max(now.Nodes, 1))
 	s.least = max(average/10, 1e-6)
-	s.leastStep = max(s.least, min(s.measure(now)/400, average*0.9))
+	s.minStepSaving = max(s.least, min(s.measure(now)/400, average*0.9))
 	return s
 }
 
@@ -231,8 +231,8 @@ func pools(start, last *outcome) []report.PlanPool {
 	return out
 }
 
-// mostLater is how many later moments are simulated.
-const mostLater = 4
+// maxLaterMoments is how many later moments are simulated.
+const maxLaterMoments = 4
 
 // later goes on from the start at the moments when a closed budget opens, and when the last timer and the last timed annotation end.
 func (s *search) later() (out []report.PlanLater) {
@@ -261,7 +261,7 @@ func (s *search) later() (out []report.PlanLater) {
 	}
 	size := s.start.size
 	times := slices.SortedFunc(maps.Keys(moments), time.Time.Compare)
-	for _, at := range times[:min(len(times), mostLater)] {
+	for _, at := range times[:min(len(times), maxLaterMoments)] {
 		then := s.start.Continue(at)
 		if settled := settledSize(then); !then.Bounded && s.measure(size)-s.measure(settled) >= s.least {
 			out, size = append(out, report.PlanLater{At: metav1.NewTime(at), Summary: moments[at], Settled: scaledown.SizeOf(settled)}), settled

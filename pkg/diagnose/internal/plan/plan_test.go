@@ -245,14 +245,14 @@ func blocked(nodes int) *cluster {
 
 // Three quarters of the nodes can be freed, by as many changes: more than there are steps.
 func TestSearchIsComplete(t *testing.T) {
-	for _, nodes := range []int{2*mostSteps + 4, largeCluster + 30} {
+	for _, nodes := range []int{2*maxSteps + 4, largeCluster + 30} {
 		plan := mustMake(t, blocked(nodes).read(t), Options{})
 		changes := 0
 		for _, step := range plan.Steps {
 			changes += len(step.Changes)
 		}
 		left := plan.Steps[len(plan.Steps)-1].After.Nodes
-		if plan.Bounded || left != nodes/4 || changes > nodes*7/8 || len(plan.Steps) > mostSteps+2 || plan.Saves.Nodes != nodes-left || *plan.SavesShare != 0.75 {
+		if plan.Bounded || left != nodes/4 || changes > nodes*7/8 || len(plan.Steps) > maxSteps+2 || plan.Saves.Nodes != nodes-left || *plan.SavesShare != 0.75 {
 			t.Errorf("%d nodes: bounded %t, %d changes: %s", nodes, plan.Bounded, changes, spell(plan))
 		}
 	}

@@ -15,16 +15,16 @@ import (
 
 // Bounds of the search.
 const (
-	// mostSteps are chosen one by one, and so are the steps of a large cluster among up to fewMoves. After that, the changes of one
+	// maxSteps are chosen one by one, and so are the steps of a large cluster among up to fewMoves. After that, the changes of one
 	// risk are one step.
-	mostSteps    = 12
-	fewMoves     = 6
-	mostTogether = 5 // fixes for one node
+	maxSteps        = 12
+	fewMoves        = 6
+	maxFixesPerNode = 5 // fixes for one node
 	// Above largeCluster nodes, a simulation goes on from the one before it.
 	largeCluster = 50
 	// The limit of work is in the simulator's unit, of which 10 million take about a second of CPU.
-	mostEffort = 150_000_000
-	effortAPod = 50_000
+	maxEffort    = 150_000_000
+	effortPerPod = 50_000
 )
 
 // search chooses steps greedily: the least risk first, and within it the largest saving for each change.
@@ -32,10 +32,10 @@ type search struct {
 	Options
 	facts *scaledown.Cluster
 	start *outcome
-	// measure is what is saved. least is the smallest difference that counts. A step has to save leastStep, which is
+	// measure is what is saved. least is the smallest difference that counts. A step has to save minStepSaving, which is
 	// more in a large cluster: any change there shifts the packing, and with it the cost, by a fraction of a node.
-	measure          func(placement.Size) float64
-	least, leastStep float64
+	measure              func(placement.Size) float64
+	least, minStepSaving float64
 
 	workloads map[string]*facts.Workload // by workloadName, of those that were read
 	podsOf    map[string][]*corev1.Pod   // by workloadName
@@ -61,7 +61,7 @@ type search struct {
 	err                 error // why the search was cancelled
 }
 
-// outcome is a world, settled.
+// outcome is the result of simulating a world until the autoscalers have nothing left to do.
 type outcome struct {
 	world world
 	*placement.Settlement
@@ -69,6 +69,9 @@ type outcome struct {
 	// steps made the world from the one before.
 	steps change.Steps
 }
+
+// complete reports whether the simulation ran to its end. o may be nil.
+func (o *outcome) complete() bool { return o != nil && !o.Bounded }
 
 func (s *search) settle(w world) *outcome {
 	return s.counted(w, s.facts.Planner().SettleVariant(&w.Cluster, w.Known))
@@ -147,7 +150,7 @@ func (s *search) exhausted() bool {
 
 // saves reports whether an outcome, which may be nil, is worth a step.
 func (s *search) saves(from, o *outcome) bool {
-	return o != nil && !o.Bounded && len(o.Pending) <= len(from.Pending) && s.saving(from, o) >= s.leastStep
+	return o.complete() && len(o.Pending) <= len(from.Pending) && s.saving(from, o) >= s.minStepSaving
 }
 
 // tryMove is the move, or the part of a divisible one that is needed; nil if it saves nothing.
@@ -162,7 +165,8 @@ func (s *search) tryMove(from *outcome, m *move) (*move, *outcome) {
 		s.note(o.Doubts)
 	}
 	// A protection is not given up for a saving on other nodes, which would hang on the order in which Karpenter happens to act.
-	if !s.saves(from, o) || m.risk.Rank() >= report.WeakerPDB.Rank() && !o.removesAny(m.nodes) {
+	liftsProtection := m.risk.Rank() >= report.WeakerPDB.Rank()
+	if !s.saves(from, o) || (liftsProtection && !o.removesAny(m.nodes)) {
 		return nil, nil
 	}
 	if m.divisible {
@@ -175,7 +179,8 @@ func (s *search) tryMove(from *outcome, m *move) (*move, *outcome) {
 func (s *search) best(from *outcome, moves []*move) (best *move, after *outcome) {
 	var most float64
 	for _, m := range moves {
-		if best != nil && (m.risk != best.risk || m.worth/m.changes() <= most) || s.exhausted() {
+		cannotWin := best != nil && (m.risk != best.risk || m.worth/m.changes() <= most)
+		if cannotWin || s.exhausted() {
 			break
 		}
 		if m, o := s.tryMove(from, m); m != nil && s.saving(from, o)/m.changes() > most {
@@ -216,25 +221,26 @@ func (s *search) run() (steps []step, useless []*proposal) {
 	risks := report.Protection.Rank() + 1
 	at := s.start
 	moves, useless := s.moves(at)
-	for risk, inVain := 0, 0; inVain < risks && !s.exhausted(); {
+	for risk, fruitless := 0, 0; fruitless < risks && !s.exhausted(); {
 		level := slices.DeleteFunc(slices.Clone(moves), func(m *move) bool { return m.risk.Rank() != risk })
-		choose, joint := s.best, len(level) > 0 && (len(steps) >= mostSteps || s.large && len(level) > fewMoves)
+		manyMoves := s.large && len(level) > fewMoves
+		choose, joint := s.best, len(level) > 0 && (len(steps) >= maxSteps || manyMoves)
 		if joint {
 			choose = s.together
 		}
 		m, after := choose(at, level)
 		if m == nil {
-			risk, inVain = (risk+1)%risks, inVain+1
+			risk, fruitless = (risk+1)%risks, fruitless+1
 			continue
 		}
 		steps, at = append(steps, step{m.fixes, after}), after
 		switch moves, useless = s.moves(at); {
 		case joint:
-			risk, inVain = (risk+1)%risks, 1
+			risk, fruitless = (risk+1)%risks, 1
 		case s.large:
-			inVain = 0
+			fruitless = 0
 		default:
-			risk, inVain = 0, 0
+			risk, fruitless = 0, 0
 		}
 	}
 	if s.bounded {
@@ -287,12 +293,13 @@ func (s *search) needed(steps []step) map[*proposal]bool {
 		kept = append(kept, st.fixes...)
 	}
 	all := len(kept)
-	for i := all - 1; i >= 0 && len(kept) > 1 && !s.large && s.err == nil && s.effort < s.limit*3/2; i-- {
+	affordable := func() bool { return !s.large && s.err == nil && s.effort < s.limit*3/2 }
+	for i := all - 1; i >= 0 && len(kept) > 1 && affordable(); i-- {
 		if last := steps[len(steps)-1]; len(last.fixes) == 1 && i == all-1 {
 			continue // it was chosen for what it adds
 		}
 		without := slices.Delete(slices.Clone(kept), i, i+1)
-		if o := s.try(s.start, without); o != nil && !o.Bounded && s.saving(o, steps[len(steps)-1].outcome) < s.leastStep {
+		if o := s.try(s.start, without); o.complete() && s.saving(o, steps[len(steps)-1].outcome) < s.minStepSaving {
 			kept = without
 		}
 	}

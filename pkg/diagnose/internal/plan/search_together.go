@@ -60,7 +60,7 @@ func (s *search) fewest(from *outcome, fixes []*proposal, all *outcome) ([]*prop
 
 // asGood allows for the differences that come from the order of packing.
 func (s *search) asGood(from, o, as *outcome) bool {
-	return s.saves(from, o) && s.saving(o, as) < max(s.leastStep, s.saving(from, as)/50)
+	return s.saves(from, o) && s.saving(o, as) < max(s.minStepSaving, s.saving(from, as)/50)
 }
 
 // applicable leaves out each fix that conflicts with an earlier one.

@@ -34,7 +34,7 @@ func (n *Node) findMembership() *Membership {
 	}
 	c := n.in
 	a := &Membership{Autoscaler: c.Autoscaler(), node: n}
-	if !a.belong() {
+	if !a.match() {
 		return nil
 	}
 	c.NoteAutoscaler()
@@ -48,10 +48,10 @@ func (n *Node) findMembership() *Membership {
 	return a
 }
 
-// belong finds what ties the node to a node group, and how surely.
-func (a *Membership) belong() bool {
+// match finds evidence that the node is in a node group, and sets the confidence.
+func (a *Membership) match() bool {
 	node := a.node.State.Node
-	found := a.belongByName() || a.belongByCount()
+	found := a.matchByName() || a.matchByCount()
 	for _, key := range []string{autoscaler.ToBeDeletedTaint, autoscaler.DeletionCandidateTaint} {
 		if taint, _, ok := autoscaler.TaintOf(node, key); ok {
 			a.Belongs, a.Tie = report.Proven, a.node.Field("spec.taints", check.Cut(taint.ToString(), 200), "only the Cluster Autoscaler sets this taint, on nodes of its groups")
@@ -65,8 +65,8 @@ func (a *Membership) belong() bool {
 	return found
 }
 
-// belongByName looks for the name of a group in the node's provider ID and labels.
-func (a *Membership) belongByName() bool {
+// matchByName looks for the name of a group in the node's provider ID and labels.
+func (a *Membership) matchByName() bool {
 	groups := a.Status.Groups
 	tie, tied := autoscaler.TieOf(a.node.State.Node, groups)
 	if tied {
@@ -85,15 +85,14 @@ func (a *Membership) belongByName() bool {
 	return tied
 }
 
-// belongByCount tells by the numbers of the status, or else by that there is an
-// autoscaler at all.
-func (a *Membership) belongByCount() bool {
+// matchByCount infers membership from the node counts in the status, or else from the presence of an autoscaler.
+func (a *Membership) matchByCount() bool {
 	if !a.Runs() {
 		return false
 	}
 	a.Belongs, a.Tie = report.Possible, a.shown()
 	if a.StatusErr != nil {
-		// Without a status there is only that some nodes are its.
+		// Without a status, a worker is assumed to be in a group.
 		if !ControlPlane(a.node.State.Node) {
 			a.Belongs = report.Likely
 		}
@@ -117,7 +116,8 @@ func (a *Membership) belongByCount() bool {
 	total := a.Status.Health.Total
 	counts := report.Evidence{Source: a.StatusSource(), Field: "status.clusterWide.health.nodeCounts.registered.total", Value: fmt.Sprint(total),
 		Means: fmt.Sprintf("%d of them in its %s", inGroups, check.Plural(len(a.Status.Groups), "node group"))}
-	if a.node.in.NodesErr == nil && total > 0 && inGroups == total && total == int64(len(a.node.in.Nodes)) {
+	countsAllNodes := a.node.in.NodesErr == nil && total > 0 && total == int64(len(a.node.in.Nodes))
+	if countsAllNodes && inGroups == total {
 		a.Belongs, a.Tie = report.Likely, counts
 		return true
 	}
@@ -125,7 +125,7 @@ func (a *Membership) belongByCount() bool {
 	return true
 }
 
-// ControlPlane: the node is one of those that hardly ever are in a node group.
+// ControlPlane reports whether the node has a control plane role. Such a node is rarely in a node group.
 func ControlPlane(node *corev1.Node) bool {
 	for _, label := range []string{"node-role.kubernetes.io/control-plane", "node-role.kubernetes.io/master"} {
 		if _, ok := node.Labels[label]; ok {
@@ -135,8 +135,7 @@ func ControlPlane(node *corev1.Node) bool {
 	return false
 }
 
-// Unmanaged: whoever could remove the node was asked for, and nothing ties it to
-// Karpenter, nor surely to the Cluster Autoscaler.
+// Unmanaged reports whether the autoscalers' objects were read, and neither autoscaler is known to manage the node.
 func (n *Node) Unmanaged() bool {
 	if !n.NotKarpenters() {
 		return false
@@ -145,11 +144,12 @@ func (n *Node) Unmanaged() bool {
 		return false
 	}
 	_, deployments := n.in.Snap.Deployments()
-	return n.in.ClaimsErr == nil || n.in.PoolsErr == nil || n.in.NodePoolsNotServed() || deployments == nil || n.in.Autoscaler().Runs()
+	karpenterChecked := n.in.ClaimsErr == nil || n.in.PoolsErr == nil || n.in.NodePoolsNotServed()
+	return karpenterChecked || deployments == nil || n.in.Autoscaler().Runs()
 }
 
-// Considered is the node's membership if it is the Cluster Autoscaler's rules that decide over the node; nil if it may be in no group,
-// or if its removal has begun.
+// Considered returns the node's membership if Cluster Autoscaler's scale-down rules apply to it. It is nil if the node may be in no
+// group, or is already being removed.
 func (n *Node) Considered() *Membership {
 	a := n.Autoscaled()
 	if a == nil || a.Belongs == report.Possible {
@@ -159,4 +159,9 @@ func (n *Node) Considered() *Membership {
 		return nil
 	}
 	return a
+}
+
+// inKnownGroup reports whether the node is at least likely in one particular group. a may be nil.
+func (a *Membership) inKnownGroup() bool {
+	return a != nil && a.Group != nil && a.Belongs != report.Possible
 }

@@ -21,7 +21,10 @@ func Blocks(f report.Finding) bool {
 	released := f.Code == report.DrainStuck && f.Reason == "PodsNotEvicted"
 	moot := f.Severity == report.Info && f.Code.Has(report.Budgeted)
 	hidden := f.Code == report.ShrinkBlockerUnknown // a cause only where the removal is overdue
-	return (f.Code.Has(report.Blocker) || hidden) && f.Plays() == report.RoleCause && !released && !moot
+	if released || moot {
+		return false
+	}
+	return (f.Code.Has(report.Blocker) || hidden) && f.Plays() == report.RoleCause
 }
 
 // Drifted reports whether the findings about a node say that Karpenter will replace it, whatever that saves.
@@ -34,7 +37,8 @@ func Consolidates(findings []report.Finding) bool {
 
 // OnlyConsolidation reports whether a finding does not keep a drifted node. Drift needs a place for the pods, at any price.
 func OnlyConsolidation(f report.Finding) bool {
-	return f.Code.Has(report.ConsolidationOnly) || f.Code.Has(report.Need) && f.Code != report.PodsFitNowhere
+	aboutSaving := f.Code.Has(report.Need) && f.Code != report.PodsFitNowhere
+	return f.Code.Has(report.ConsolidationOnly) || aboutSaving
 }
 
 // AboutSize reports whether a finding says why nodes stay or that they can be removed, as opposed to a fault of the NodePool.

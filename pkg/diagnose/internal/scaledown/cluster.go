@@ -24,8 +24,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// Cluster is what the snapshot tells of nodes and of what may remove them, at
-// one moment. What could not be read is in the gaps.
+// Cluster holds a snapshot's nodes and autoscalers at one moment. Gaps lists what could not be read.
 type Cluster struct {
 	Snap *snapshot.Snapshot
 	At   time.Time
@@ -94,7 +93,7 @@ func Read(s *snapshot.Snapshot, at time.Time, gaps *gap.Log, o Options) *Cluster
 	_, err := s.Nodes()
 	c.NodesErr = err
 	c.Pods, c.PodsErr = s.Pods()
-	// Where the lists hold a part, what is known of the others is nothing.
+	// A partial list counts as unknown.
 	if err == nil {
 		c.NodesErr = s.Partial("cluster/nodes.json")
 	}
@@ -102,7 +101,7 @@ func Read(s *snapshot.Snapshot, at time.Time, gaps *gap.Log, o Options) *Cluster
 		c.PodsErr = s.Partial("cluster/pods.json")
 	}
 	c.Events, c.EventsErr = s.Events()
-	// Those of what was asked for are enough, unless some of them could not be had.
+	// Events limited to the requested objects are enough; a failed read is not.
 	if err := s.Partial("cluster/events.json"); c.EventsErr == nil && err != nil && snapshot.Reason(err) != snapshot.ReasonRefused {
 		c.EventsErr = err
 	}
@@ -129,13 +128,13 @@ func (c *Cluster) join() {
 	c.applySettings()
 }
 
-// Cached is something that is found once and asked for by several questions,
-// each of which has the gaps that it left.
+// Cached marks a result that is computed once, and keeps its gaps for every question that uses it.
 type Cached struct {
 	found bool
 	gaps  gap.Log
 }
 
+// Once runs find on the first call, and adds its gaps to the current log on every call.
 func (c *Cluster) Once(l *Cached, find func()) {
 	if !l.found {
 		l.found = true
@@ -147,7 +146,7 @@ func (c *Cluster) Once(l *Cached, find func()) {
 	c.Gaps.Join(&l.gaps)
 }
 
-// NoteIn has the gaps of the next questions go to a log of their own.
+// NoteIn sets the log in which gaps are recorded from now on.
 func (c *Cluster) NoteIn(gaps *gap.Log) { c.Gaps = gaps }
 
 // Custom decodes a list of Karpenter's objects. Those that can be read are
@@ -160,7 +159,7 @@ func Custom[T any](s *snapshot.Snapshot, resource string, decode func([]byte) ([
 	return decode(data)
 }
 
-// EventsOn are those of one object, oldest last seen first.
+// EventsOn returns the events of one object, sorted by when they were last seen.
 func (c *Cluster) EventsOn(kind, name string) []corev1.Event {
 	var out []corev1.Event
 	if c.eventsOf == nil {

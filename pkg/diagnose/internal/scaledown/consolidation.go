@@ -8,7 +8,7 @@ import (
 // Consolidation is what Karpenter does with the node alone, once nothing blocks it. It is nil for a node that is not Karpenter's.
 func (n *Node) Consolidation() *placement.Verdict {
 	if n.verdict == nil && n.State.Managed() {
-		n.in.Planner().Limit(leastVerdictEffort + n.in.effortLimit())
+		n.in.Planner().Limit(baseVerdictEffort + n.in.effortLimit())
 		n.verdict = n.in.Planner().Consolidate(n.State)
 	}
 	if n.verdict != nil {
@@ -34,16 +34,16 @@ func (s *Settlement) Removed(node string) bool {
 func (s *Settlement) Complete() bool { return s.Simulated && !s.Bounded }
 
 // The work of one settlement is bounded in proportion to the cluster, so that explaining stays linear. The cluster and its variants
-// together get mostSettlements times as much. plan has a far higher limit.
+// together get maxSettlements times as much. plan has a far higher limit.
 const (
-	leastEffort     = 300_000
+	baseEffort      = 300_000
 	effortPerObject = 600
-	mostSettlements = 4
-	// leastVerdictEffort is added for the verdicts of all nodes together, each of which looks at every other node.
-	leastVerdictEffort = 2_000_000
+	maxSettlements  = 4
+	// baseVerdictEffort is added for the verdicts of all nodes together, each of which looks at every other node.
+	baseVerdictEffort = 2_000_000
 )
 
-func (c *Cluster) effortLimit() int { return leastEffort + effortPerObject*(len(c.Pods)+len(c.Nodes)) }
+func (c *Cluster) effortLimit() int { return baseEffort + effortPerObject*(len(c.Pods)+len(c.Nodes)) }
 
 // Settlement is simulated once.
 func (c *Cluster) Settlement() *Settlement {
@@ -52,7 +52,7 @@ func (c *Cluster) Settlement() *Settlement {
 	}
 	limit := c.effortLimit()
 	s := &Settlement{Settlement: &placement.Settlement{Bounded: true}, Removes: map[string]int{}}
-	if *c.effort < mostSettlements*limit {
+	if *c.effort < maxSettlements*limit {
 		s.Settlement = c.Planner().SettleWithin(limit)
 		*c.effort += s.Effort
 	}

@@ -10,8 +10,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// ConstrainedPod is a pod of a node that no other node takes, and some of them only
-// for the sake of a spread or an anti-affinity.
+// ConstrainedPod is a pod that fits on no other node, on some only because of a topology spread or an anti-affinity.
 type ConstrainedPod struct {
 	placement.Pod
 	Kind   floor.Kind
@@ -23,14 +22,13 @@ type ConstrainedPod struct {
 	Free bool
 }
 
-// mostBars bounds how many pairs of a pod and a node are looked at for what
-// keeps them apart.
-const mostBars = 2_000_000
+// maxConstraintChecks bounds the pairs of a pod and a node whose constraints are checked.
+const maxConstraintChecks = 2_000_000
 
 // Constrained reports whether a spread or an anti-affinity keeps the pod off every node that would otherwise take it.
 func (n *Node) Constrained(pod placement.Pod) (ConstrainedPod, bool) {
 	a := ConstrainedPod{Pod: pod}
-	kept := n.in.keepers().Of(pod.Pod, n.State)
+	kept := n.in.podTopology().Of(pod.Pod, n.State)
 	if pod.Stuck || !kept.Constrained() {
 		return a, false
 	}
@@ -39,23 +37,34 @@ func (n *Node) Constrained(pod placement.Pod) (ConstrainedPod, bool) {
 	ok := n.in.Planner().Places(pod.Pod, n.State, func(target *disruption.Node) bool {
 		bar := kept.Bar(target)
 		n.in.bars++
-		if all = bar != nil && n.in.bars <= mostBars; !all {
+		if all = bar != nil && n.in.bars <= maxConstraintChecks; !all {
 			return false
 		}
 		kinds[bar.Constraint.Kind]++
 		a.Barred++
-		if free := kept.Without(&bar.Constraint, target) == nil; a.Bar == nil || free && !a.Free || free == a.Free && less(bar, a.Bar) {
+		if free := kept.Without(&bar.Constraint, target) == nil; a.improvedBy(bar, free) {
 			a.Bar, a.Target, a.Free = bar, target, free
 		}
 		return true
 	})
-	if n.in.bars > mostBars {
+	if n.in.bars > maxConstraintChecks {
 		n.in.Gaps.AddText("pods that scheduling constraints exclude from every other node", "there are too many pods and nodes to simulate", "topology spread or anti-affinity may block more nodes than reported", "")
 	}
 	if a.Kind = floor.AntiAffinity; kinds[floor.TopologySpread] >= kinds[floor.AntiAffinity] {
 		a.Kind = floor.TopologySpread
 	}
 	return a, ok && all && a.Bar != nil
+}
+
+// improvedBy reports whether another node comes closer to taking the pod than Target does.
+func (a ConstrainedPod) improvedBy(bar *floor.Bar, free bool) bool {
+	switch {
+	case a.Bar == nil:
+		return true
+	case free != a.Free:
+		return free
+	}
+	return less(bar, a.Bar)
 }
 
 func less(a, b *floor.Bar) bool {
@@ -65,8 +74,8 @@ func less(a, b *floor.Bar) bool {
 	return a.Count < b.Count
 }
 
-// keepers are what keeps pods apart, in the whole cluster.
-func (c *Cluster) keepers() *floor.Topology {
+// podTopology indexes the spread and anti-affinity constraints of the whole cluster.
+func (c *Cluster) podTopology() *floor.Topology {
 	if c.topology == nil {
 		c.topology = floor.NewTopology(c.Karpenter.Nodes, c.PlacementInputs().Pending)
 	}

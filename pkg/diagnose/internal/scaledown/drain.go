@@ -17,7 +17,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Plan is what draining the node by hand comes to, made once.
+// Plan returns what kubectl drain would do with the node's pods. It is computed once.
 func (n *Node) Plan() drain.Plan {
 	if n.plan == nil {
 		var o drain.Lookup
@@ -57,7 +57,7 @@ func (n *Node) MachineGone() (corev1.Event, bool) {
 	return event, ok && n.in.At.Sub(facts.LastSeen(event)) < LastDrain
 }
 
-// OnlyFinalizer: the machine is gone, and what is left is an object that a finalizer keeps.
+// OnlyFinalizer returns the finding for a Node object that a finalizer keeps after its instance is gone.
 func (n *Node) OnlyFinalizer(finalizer string) (report.Finding, bool) {
 	event, ok := n.MachineGone()
 	if !ok {
@@ -73,16 +73,19 @@ func (n *Node) OnlyFinalizer(finalizer string) (report.Finding, bool) {
 	return f, true
 }
 
-// LastDrain is how long a failed drain tells why a node is still there.
+// LastDrain is how long a failed drain counts as the reason that a node still exists.
 const LastDrain = 24 * time.Hour
 
-// lateNode is after how long a deleted node should be gone.
-const lateNode = 15 * time.Minute
+// nodeDeletionTimeout is the time within which a deleted node should be gone.
+const nodeDeletionTimeout = 15 * time.Minute
 
 // DeletionOverdue reports whether the node's object was deleted long ago and finalizers keep it.
 func (n *Node) DeletionOverdue() bool {
 	o := n.State.Node
-	return o != nil && o.DeletionTimestamp != nil && len(o.Finalizers) > 0 && n.in.At.Sub(o.DeletionTimestamp.Time) >= lateNode
+	if o == nil || o.DeletionTimestamp == nil {
+		return false
+	}
+	return len(o.Finalizers) > 0 && n.in.At.Sub(o.DeletionTimestamp.Time) >= nodeDeletionTimeout
 }
 
 // Budgeted are the pods that PodDisruptionBudgets keep on a node that is not Karpenter's: by the Cluster Autoscaler's verdict, and by

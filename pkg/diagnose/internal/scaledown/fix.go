@@ -39,7 +39,10 @@ func AddsReplica(steps change.Steps) bool { return slices.ContainsFunc(steps.Edi
 // Scales reports whether an edit sets the replicas of a workload, directly or by the minimum of its HorizontalPodAutoscaler.
 func Scales(e change.Edit) bool {
 	var hpa autoscalingv2.HorizontalPodAutoscaler
-	return e.Subresource == "scale" || e.Kind == hpaKind && json.Unmarshal(e.Patch, &hpa) == nil && hpa.Spec.MinReplicas != nil
+	if e.Subresource == "scale" {
+		return true
+	}
+	return e.Kind == hpaKind && json.Unmarshal(e.Patch, &hpa) == nil && hpa.Spec.MinReplicas != nil
 }
 
 const hpaKind = "HorizontalPodAutoscaler"
@@ -53,7 +56,7 @@ func (o *Overlay) replaceable(pod *corev1.Pod) bool {
 
 // Riskier is the greater of two risks, either of which may be empty.
 func Riskier(a, b report.Risk) report.Risk {
-	if a == "" || b != "" && b.Rank() > a.Rank() {
+	if a == "" || (b != "" && b.Rank() > a.Rank()) {
 		return b
 	}
 	return a

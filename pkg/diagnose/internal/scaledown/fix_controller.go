@@ -29,8 +29,7 @@ func (c *Cluster) KarpenterDeployment() (*appsv1.Deployment, corev1.Container) {
 // flag or a reference decides the setting.
 func (c *Cluster) SetKarpenterVariable(name, flag, value string) change.Steps {
 	d, container := c.KarpenterDeployment()
-	if d == nil || slices.ContainsFunc(slices.Concat(container.Command, container.Args), func(arg string) bool { return strings.Contains(arg, flag) }) ||
-		len(container.EnvFrom) > 0 || slices.ContainsFunc(container.Env, func(e corev1.EnvVar) bool { return e.Name == name && e.ValueFrom != nil }) {
+	if d == nil || setIndirectly(container, name, flag) {
 		return nil
 	}
 	return change.StrategicPatch(change.Object{APIVersion: "apps/v1", Kind: "Deployment", Namespace: d.Namespace, Name: d.Name},
@@ -70,4 +69,11 @@ func (o *Overlay) IgnorePreferences() FixOption {
 func settingFix(action string, r report.Remedy) FixOption {
 	r.Risk = report.ClusterSetting
 	return FixOption{Remedy: r, Target: "Karpenter", Action: action, Planned: len(r.Steps) > 0}
+}
+
+// setIndirectly reports whether a flag or a reference may decide a setting in place of its variable's value.
+func setIndirectly(container corev1.Container, variable, flag string) bool {
+	byFlag := slices.ContainsFunc(slices.Concat(container.Command, container.Args), func(arg string) bool { return strings.Contains(arg, flag) })
+	byReference := slices.ContainsFunc(container.Env, func(e corev1.EnvVar) bool { return e.Name == variable && e.ValueFrom != nil })
+	return byFlag || byReference || len(container.EnvFrom) > 0
 }

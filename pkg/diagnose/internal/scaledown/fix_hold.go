@@ -43,7 +43,7 @@ func (o *Overlay) Release(held, all []placement.Hold) FixOption {
 	for _, h := range held {
 		one := o.releaseOne(h)
 		if rules := overruled(h.Pod, all); len(rules) > 1 && one.Steps.Effect() != change.Deletes {
-			one = overruleAll(h.Pod, rules)
+			one = allowEvictionDespite(h.Pod, rules)
 		}
 		if one.key != "" {
 			annotations = append(annotations, PodAnnotation{Pod: h.Pod, Key: one.key, Value: one.value})
@@ -67,7 +67,8 @@ func Lookalike(controller *metav1.OwnerReference) bool {
 
 // asksToFinish reports whether the pod is protected and ends by itself, as that of a Job does.
 func asksToFinish(h placement.Hold) bool {
-	return h.Reason == autoscaler.OnCompletion || h.Pod.Annotations[autoscaler.SafeToEvict] == "false" && ControllerOf(h.Pod).Exists() && RunsToCompletion(h.Pod)
+	protectedJob := h.Pod.Annotations[autoscaler.SafeToEvict] == "false" && ControllerOf(h.Pod).Exists() && RunsToCompletion(h.Pod)
+	return h.Reason == autoscaler.OnCompletion || protectedJob
 }
 
 func (o *Overlay) releaseOne(h placement.Hold) holdFix {
@@ -78,7 +79,7 @@ func (o *Overlay) releaseOne(h placement.Hold) holdFix {
 			Risk: report.Protection, Cautions: report.Warn(report.CautionPrecondition, askOwner)}}, autoscaler.SafeToEvict, ""}
 	case autoscaler.LocalStorage:
 		if !Supports(o.in, support.SafeLocalVolumes) {
-			return overruleAll(h.Pod, []placement.Hold{h})
+			return allowEvictionDespite(h.Pod, []placement.Hold{h})
 		}
 		names := strings.FieldsFunc(h.Pod.Annotations[autoscaler.SafeLocalVolumes], func(r rune) bool { return r == ',' })
 		for _, v := range h.Volumes {
@@ -122,12 +123,12 @@ func evicted(pod *corev1.Pod) report.Cautions {
 // overruled are the holds of the pod that the annotation safe-to-evict lifts.
 func overruled(pod *corev1.Pod, all []placement.Hold) []placement.Hold {
 	return slices.DeleteFunc(slices.Clone(all), func(h placement.Hold) bool {
-		return h.Pod != pod || h.Over || h.PDB != nil || h.Reason == placement.SeveralPDBs
+		return h.Pod != pod || h.Over || heldByPDB(h)
 	})
 }
 
-// overruleAll is one annotation for all the rules that hold the pod, with the warnings of each.
-func overruleAll(pod *corev1.Pod, rules []placement.Hold) holdFix {
+// allowEvictionDespite is one annotation for all the rules that hold the pod, with the warnings of each.
+func allowEvictionDespite(pod *corev1.Pod, rules []placement.Hold) holdFix {
 	fix := allowEviction(pod, evicted(pod))
 	fix.Planned = !slices.ContainsFunc(rules, hasHostPath)
 	for _, h := range rules {
@@ -151,7 +152,7 @@ func (o *Overlay) createPDB(pod *corev1.Pod) (fix FixOption, ok bool) {
 	key, value, labelled := Telling(pod.Labels)
 	selector, name := map[string]string{key: value}, w.Name
 	switch {
-	case rollsOut(w) && w.Selector != nil && len(w.Selector.MatchLabels) > 0 && len(w.Selector.MatchExpressions) == 0:
+	case rollsOut(w) && onlyMatchLabels(w.Selector):
 		selector, fix.Planned = w.Selector.MatchLabels, true
 	case labelled:
 		fix.Warn(report.CautionSideEffect, "The PodDisruptionBudget selects every kube-system pod labeled "+key+"="+value+".")
@@ -172,12 +173,12 @@ func (o *Overlay) createPDB(pod *corev1.Pod) (fix FixOption, ok bool) {
 	return fix, true
 }
 
-// budgetName makes the name of an object of a label's value.
+// budgetName turns a label value into a valid name for a PodDisruptionBudget.
 func budgetName(value string) string {
 	out := []byte("pdb-")
 	for _, r := range []byte(value) {
 		switch {
-		case r >= 'a' && r <= 'z' || r >= '0' && r <= '9':
+		case r >= 'a' && r <= 'z', r >= '0' && r <= '9':
 			out = append(out, r)
 		case r >= 'A' && r <= 'Z':
 			out = append(out, r+'a'-'A')
@@ -189,4 +190,10 @@ func budgetName(value string) string {
 		out = out[:len(out)-1]
 	}
 	return string(out[:min(len(out), 60)])
+}
+
+func heldByPDB(h placement.Hold) bool { return h.PDB != nil || h.Reason == placement.SeveralPDBs }
+
+func onlyMatchLabels(s *metav1.LabelSelector) bool {
+	return s != nil && len(s.MatchLabels) > 0 && len(s.MatchExpressions) == 0
 }

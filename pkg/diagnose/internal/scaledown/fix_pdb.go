@@ -27,9 +27,9 @@ var pdbOwners = signatures.Load("pdb-owners")
 func (o *Overlay) PDBFixes(pdb *policyv1.PodDisruptionBudget, held []*corev1.Pod, byPolicy bool) (fixes []FixOption) {
 	s := pdb.Status
 	if s.CurrentHealthy < s.ExpectedPods && s.DesiredHealthy < s.ExpectedPods {
-		if ill := o.in.unreadyOf(pdb); ill != nil {
-			fixes = append(fixes, FixOption{Remedy: report.Remedy{Summary: fmt.Sprintf("Fix unready pod %s. The PodDisruptionBudget then allows an eviction.", PodName(ill)),
-				Steps: change.ExplainPod(ill.Namespace, ill.Name)}})
+		if unready := o.in.unreadyPodOf(pdb); unready != nil {
+			fixes = append(fixes, FixOption{Remedy: report.Remedy{Summary: fmt.Sprintf("Fix unready pod %s. The PodDisruptionBudget then allows an eviction.", PodName(unready)),
+				Steps: change.ExplainPod(unready.Namespace, unready.Name)}})
 		}
 	}
 	if advice, known := operatorAdvice(pdb); known {
@@ -53,7 +53,7 @@ func (o *Overlay) PDBFixes(pdb *policyv1.PodDisruptionBudget, held []*corev1.Pod
 	return append(fixes, o.releaseUnready(pdb, held)...)
 }
 
-// operatorAdvice is how a known operator, which writes the budget, lets a pod go.
+// operatorAdvice returns how to allow an eviction when a known operator owns the budget.
 func operatorAdvice(pdb *policyv1.PodDisruptionBudget) (advice string, known bool) {
 	keys := []string{pdb.Namespace + "/" + pdb.Name}
 	for _, o := range pdb.OwnerReferences {
@@ -69,13 +69,17 @@ func operatorAdvice(pdb *policyv1.PodDisruptionBudget) (advice string, known boo
 
 // editable reports whether a plan may change the budget: it has no owner, and its pods are replicas.
 func (o *Overlay) editable(pdb *policyv1.PodDisruptionBudget, selected []*corev1.Pod) bool {
-	return len(pdb.OwnerReferences) == 0 && len(selected) > 0 && o.allReplaceable(selected) && !slices.ContainsFunc(selected, func(pod *corev1.Pod) bool { return !hasScale(pod) })
+	if len(pdb.OwnerReferences) > 0 || len(selected) == 0 {
+		return false
+	}
+	return o.allReplaceable(selected) && !slices.ContainsFunc(selected, func(pod *corev1.Pod) bool { return !hasScale(pod) })
 }
 
 // addReplica scales the budget's only workload to one more than an integer minAvailable.
 func (o *Overlay) addReplica(pdb *policyv1.PodDisruptionBudget, held, selected []*corev1.Pod) []FixOption {
 	s := pdb.Status
-	if len(held) == 0 || pdb.Spec.MinAvailable == nil || pdb.Spec.MinAvailable.String() != fmt.Sprint(s.DesiredHealthy) || s.DesiredHealthy < max(s.ExpectedPods, 1) {
+	fixedMinimum := pdb.Spec.MinAvailable != nil && pdb.Spec.MinAvailable.String() == fmt.Sprint(s.DesiredHealthy)
+	if len(held) == 0 || !fixedMinimum || s.DesiredHealthy < max(s.ExpectedPods, 1) {
 		return nil
 	}
 	pod, replicas := held[0], int64(s.DesiredHealthy)+1
@@ -116,8 +120,8 @@ func (o *Overlay) addReplica(pdb *policyv1.PodDisruptionBudget, held, selected [
 	return []FixOption{option}
 }
 
-// allowOne has the budget allow one pod to be unavailable, where it does not do so already. For pods without a scale that takes a
-// number of pods that stay: maxUnavailable and percentages need to know how many there should be
+// allowOne changes the budget to allow one unavailable pod. Pods without a scale subresource need an integer minAvailable, because
+// maxUnavailable and percentages depend on the expected number of replicas
 // (Kubernetes 1.37, pkg/controller/disruption: getExpectedPodCount).
 func (o *Overlay) allowOne(pdb *policyv1.PodDisruptionBudget, held []*corev1.Pod) []FixOption {
 	s, scaled := pdb.Status, len(held) == 0 || slices.ContainsFunc(held, hasScale)
@@ -152,7 +156,7 @@ func (o *Overlay) allowOne(pdb *policyv1.PodDisruptionBudget, held []*corev1.Pod
 	return []FixOption{fix}
 }
 
-// evictUnready lets the held pods go that are not ready.
+// evictUnready allows the eviction of the held pods that are not ready.
 func (o *Overlay) evictUnready(pdb *policyv1.PodDisruptionBudget, held []*corev1.Pod) []FixOption {
 	var names []string
 	var deletions change.Steps
@@ -161,11 +165,11 @@ func (o *Overlay) evictUnready(pdb *policyv1.PodDisruptionBudget, held []*corev1
 			names, deletions = append(names, PodName(pod)), deletions.Then(change.Delete(change.Pod(pod.Namespace, pod.Name)))
 		}
 	}
-	const withPolicy = 27 // the first minor version that has unhealthyPodEvictionPolicy without a gate
+	const minorWithPolicy = 27 // the first minor version that has unhealthyPodEvictionPolicy without a gate
 	switch minor := ServerMinor(o.in); {
 	case len(names) == 0 || AlwaysAllow(pdb):
 		return nil
-	case minor > 0 && minor < withPolicy:
+	case minor > 0 && minor < minorWithPolicy:
 		return []FixOption{{Remedy: report.Remedy{Summary: fmt.Sprintf("Delete %s (not ready). A PodDisruptionBudget blocks eviction, not deletion.", Some(names)),
 			Steps: deletions, Risk: report.WeakerPDB, Cautions: report.Warn(report.CautionDataLoss, "A pod without a controller is not recreated.")}}}
 	}

@@ -14,7 +14,7 @@ import (
 // FitFixes are changes after which the pod passes the checks that it fails now.
 func (n *Node) FitFixes(pod placement.Pod) []report.Remedy {
 	var out []report.Remedy
-	for _, r := range pod.Reasons[:min(len(pod.Reasons), mostReasons)] {
+	for _, r := range pod.Reasons[:min(len(pod.Reasons), maxReasons)] {
 		if r.Enough {
 			out = append(out, n.in.InTemplate(pod.Pod, nil, report.Remedy{Summary: fmt.Sprintf("If pod %s needs no more, request at most %s of %s.", PodName(pod.Pod), Thousandths(r.Resource, r.Free), r.Resource),
 				Effect:   "node " + r.Example.Name() + " then has enough free capacity for the pod's requests",

@@ -12,7 +12,9 @@ import (
 // releaseUnready is for unready pods that the eviction API would accept. Cluster Autoscaler reads only disruptionsAllowed, unless a pod
 // has safe-to-evict. The template stays as it is, so that it still spares the nodes of ready replicas.
 func (o *Overlay) releaseUnready(pdb *policyv1.PodDisruptionBudget, held []*corev1.Pod) []FixOption {
-	if s := pdb.Status; len(held) == 0 || !AlwaysAllow(pdb) && (s.DesiredHealthy <= 0 || s.CurrentHealthy < s.DesiredHealthy) {
+	satisfied := pdb.Status.DesiredHealthy > 0 && pdb.Status.CurrentHealthy >= pdb.Status.DesiredHealthy
+	evictsUnready := AlwaysAllow(pdb) || satisfied
+	if len(held) == 0 || !evictsUnready {
 		return nil
 	}
 	var names, qualified []string

@@ -9,7 +9,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// MostAlike is how many of them say the same of different nodes.
+// MostAlike is how many findings with the same cause on different nodes a pool's report keeps.
 const MostAlike = 2
 
 // MostOfNodes is how many findings about single nodes the report of a pool
@@ -60,7 +60,7 @@ func distinctFirst(findings []report.Finding) (sorted []report.Finding, distinct
 	return append(first, again...), len(first)
 }
 
-func folded(owner report.Subject, told, rest []report.Finding) report.Finding {
+func folded(owner report.Subject, listed, rest []report.Finding) report.Finding {
 	var names []string
 	confidence, severity := report.Proven, report.Info
 	for _, f := range rest {
@@ -72,15 +72,15 @@ func folded(owner report.Subject, told, rest []report.Finding) report.Finding {
 	}
 	names = distinct(names) // a node can have several findings of one code
 	others := len(slices.DeleteFunc(slices.Clone(names), func(name string) bool {
-		return slices.ContainsFunc(told, func(f report.Finding) bool { return f.Subject.Name == name })
+		return slices.ContainsFunc(listed, func(f report.Finding) bool { return f.Subject.Name == name })
 	}))
 	entry, _ := report.Lookup(rest[0].Code)
 	f := report.NewFinding(rest[0].Code, confidence, owner,
-		fmt.Sprintf("The same finding applies to %s of %s %s besides the %d listed individually (%s): %s.", check.Plural(others, "other object"), owner.Kind, owner.Name, len(told), entry.Title, Some(names)))
-	f.Severity, f.Headline = severity, check.Plural(others, "more node")+" like "+told[0].Subject.Name
+		fmt.Sprintf("The same finding applies to %s of %s %s besides the %d listed individually (%s): %s.", check.Plural(others, "other object"), owner.Kind, owner.Name, len(listed), entry.Title, Some(names)))
+	f.Severity, f.Headline = severity, check.Plural(others, "more node")+" like "+listed[0].Subject.Name
 	if others == 0 {
 		f.Summary = fmt.Sprintf("There are %s of this kind (%s) on %s.", check.Plural(len(rest), "more finding"), entry.Title, Some(names))
-		f.Headline = check.Plural(len(rest), "more finding") + " like that of " + told[0].Subject.Name
+		f.Headline = check.Plural(len(rest), "more finding") + " like that of " + listed[0].Subject.Name
 	}
 	f.Because = OfSome(rest)
 	if _, causes := distinctFirst(rest); causes == 1 {
@@ -90,7 +90,7 @@ func folded(owner report.Subject, told, rest []report.Finding) report.Finding {
 	return f
 }
 
-// OfSome is the first evidence of some of many findings, with what they say.
+// OfSome returns the first evidence of the first few findings, each with its summary.
 func OfSome(findings []report.Finding) []report.Evidence {
 	var out []report.Evidence
 	for _, f := range findings[:min(len(findings), MostNamed)] {
@@ -104,14 +104,14 @@ func OfSome(findings []report.Finding) []report.Evidence {
 	return out
 }
 
-// PoolResult is what is told of one pool.
+// PoolResult is what the rules found for one pool.
 type PoolResult struct {
 	UID      string
 	Findings []report.Finding
 	Budgets  []report.NodePoolBudgets
 	Timeline []report.TimelineSegment
 	Capacity []report.NodePoolCapacity
-	// Now is how many nodes the budgets let go at the moment; without a text where that is not known.
+	// Now shows the currently allowed disruptions. Its text is empty if they are not known.
 	Now report.Figure
 	// Summary is nil unless all nodes and pods of a NodePool are known. Blocking has its blockers, that of the most freeable nodes first.
 	Summary  *report.PoolSummary

@@ -28,7 +28,7 @@ type Groups struct {
 	settlement *placement.Settlement
 }
 
-// GroupsOf reads them once.
+// GroupsOf returns the cluster's node groups, which it reads once.
 func GroupsOf(c *Cluster) *Groups {
 	if c.groups != nil {
 		return c.groups
@@ -75,7 +75,7 @@ func (g *Groups) read() {
 	}
 }
 
-// Known is what a simulation of the groups takes beside the nodes.
+// Known returns the simulator's inputs other than the nodes.
 func (g *Groups) Known() placement.Known {
 	known := g.in.PlacementInputs()
 	known.Groups = g.All
@@ -85,13 +85,13 @@ func (g *Groups) Known() placement.Known {
 	return known
 }
 
-// Of is nil where the groups are too many.
+// Of returns the simulated form of a group, or nil if there are too many groups to match.
 func (g *Groups) Of(group *autoscaler.Group) *placement.NodeGroup { return g.of[group] }
 
 // Settlement is where the groups end up if nobody acts. It is simulated once.
 func (g *Groups) Settlement() *placement.Settlement {
 	if g.settlement == nil {
-		g.settlement = g.in.Planner().With(&g.in.Karpenter, g.Known()).SettleWithin(mostSettlements * g.in.effortLimit())
+		g.settlement = g.in.Planner().With(&g.in.Karpenter, g.Known()).SettleWithin(maxSettlements * g.in.effortLimit())
 	}
 	return g.settlement
 }
@@ -131,16 +131,17 @@ func (g *Groups) verdict(m *Membership) *placement.GroupVerdict {
 	return v
 }
 
-// noticed is how long the autoscaler may take to find a node unneeded: it checks an unremovable one again after 5 minutes, and waits 15
+// noticeDelay is how long the autoscaler may take to find a node unneeded: it checks an unremovable one again after 5 minutes, and waits 15
 // for a node that it has ordered.
-const noticed = 20 * time.Minute
+const noticeDelay = 20 * time.Minute
 
 // retained are the nodes that the simulation removes although the autoscaler has had the time to, and has not.
 func (g *Groups) retained() map[string]placement.Why {
 	c, a := g.in, g.in.Autoscaler()
-	out, quiet := map[string]placement.Why{}, g.common.Observed.Add(-noticed)
+	out, quiet := map[string]placement.Why{}, g.common.Observed.Add(-noticeDelay)
 	down := a.Status.ScaleDown
-	idle := c.Writes() && down.Status == autoscaler.NoCandidates && !down.Since.IsZero() && down.Since.Before(quiet)
+	longUnchanged := !down.Since.IsZero() && down.Since.Before(quiet)
+	idle := c.Writes() && down.Status == autoscaler.NoCandidates && longUnchanged
 	// With its flags in view, an idle autoscaler is only doubted for a fault that shows in its status.
 	doubted := idle && (!a.FlagsKnown || a.Unfilled() != nil)
 	for _, n := range c.Nodes {
@@ -156,7 +157,8 @@ func (g *Groups) retained() map[string]placement.Why {
 			if g.verdict(m).Barred(placement.Overdue) {
 				out[n.Node.Name] = placement.Overdue
 			}
-		case doubted && unchanged && m.Group != nil && g.verdict(m).Removable():
+		case !doubted || m.Group == nil:
+		case unchanged && g.verdict(m).Removable():
 			out[n.Node.Name] = placement.NotACandidate
 		}
 	}
@@ -186,7 +188,7 @@ func GroupsNamed(c *Cluster, name string) (out []*autoscaler.Group) {
 		if n.Node == nil || !autoscaler.InPool(n.Node, name) {
 			continue
 		}
-		if m := c.NodeOf(n).Autoscaled(); m != nil && m.Group != nil && m.Belongs != report.Possible && !slices.Contains(out, m.Group) {
+		if m := c.NodeOf(n).Autoscaled(); m.inKnownGroup() && !slices.Contains(out, m.Group) {
 			out = append(out, m.Group)
 		}
 	}

@@ -17,29 +17,28 @@ import (
 
 // Options are assumptions beside the snapshot.
 type Options struct {
-	// KarpenterVersion is used where the snapshot does not tell it.
+	// KarpenterVersion is used if the snapshot does not show the version.
 	KarpenterVersion string
 	// AutoscalerArgs are arguments of the Cluster Autoscaler that the snapshot does not show. They override those that it does.
 	AutoscalerArgs []string
-	// Prices are stated ones, beside what the snapshot tells.
+	// Prices come from the user, and complement those in the snapshot.
 	Prices disruption.InstanceTypes
 	// Rates price the nodes that have no other price.
 	Rates price.Rates
-	// Sizes are stated ones of instance types, for those that the metrics do not have.
+	// Sizes come from the user, for instance types that the metrics lack.
 	Sizes map[string]disruption.InstanceSize
 	// Zone is the viewer's, shown beside UTC; nil: none.
 	Zone *time.Location
 	// Ahead is how far the timeline of budgets goes; 0 is a day.
 	Ahead time.Duration
-	// NodePools stand in for those of the same name, or beside the others.
+	// NodePools replace the cluster's NodePools of the same name, or are added.
 	NodePools []karpenter.NodePool
 	// Since and Until narrow the history of NodePools; without them, all of it counts.
 	Since time.Duration
 	Until time.Time
 }
 
-// readPools takes the pools as an API server would give them, also where the
-// snapshot has one as it was written.
+// readPools decodes the NodePools and applies the API server's defaults, which a manifest lacks.
 func (c *Cluster) readPools(instead []karpenter.NodePool) {
 	pools, err := Custom(c.Snap, "nodepools.karpenter.sh", karpenter.DecodeNodePools)
 	c.PoolsErr = err
@@ -78,19 +77,21 @@ func (c *Cluster) RulesName() string {
 // Managed reports whether a node is Karpenter's.
 func (c *Cluster) Managed(node string) bool {
 	n := c.NodeNamed(node)
-	return n != nil && n.State.Node != nil && n.State.Node.Name == node && n.State.Managed()
+	if n == nil || n.State.Node == nil {
+		return false
+	}
+	return n.State.Node.Name == node && n.State.Managed()
 }
 
-// Version is Karpenter's as far as the snapshot or the question tells it; ""
-// where the default rules were assumed.
+// Version returns Karpenter's version from the snapshot or the options, or "" if the default rules were assumed.
 func (c *Cluster) Version() string { return c.Release.Text }
 
-// NodePoolsNotServed: the API server was asked and serves no NodePools.
+// NodePoolsNotServed reports whether the API server answered that it has no NodePool resource.
 func (c *Cluster) NodePoolsNotServed() bool {
 	return errors.Is(c.PoolsErr, fs.ErrNotExist) && c.Snap.Partial("cluster/nodepools.karpenter.sh.json") != nil
 }
 
-// KarpenterStopped: no Karpenter runs that could end a deletion, as far as the pods of the cluster tell.
+// KarpenterStopped reports whether the cluster's pods and Deployments show that Karpenter is not running.
 func (c *Cluster) KarpenterStopped() bool {
 	system := func(p corev1.Pod) bool { return p.Namespace == metav1.NamespaceSystem }
 	if c.PodsErr != nil || !slices.ContainsFunc(c.Pods, system) {

@@ -29,7 +29,7 @@ func (c *Cluster) applySettings() {
 	}
 }
 
-// FeatureGate is one of Karpenter's, where its pods or its Deployment show it.
+// FeatureGate returns the state of one of Karpenter's feature gates, if its pods or its Deployment show it.
 func (c *Cluster) FeatureGate(name string) (on bool, proof report.Evidence, known bool) {
 	text, proof, ok := c.ControllerSetting("FEATURE_GATES", "feature-gates")
 	p := ProviderOf(c, support.Karpenter)
@@ -42,7 +42,7 @@ func (c *Cluster) FeatureGate(name string) (on bool, proof report.Evidence, know
 	return gateIn(text, name), proof, true
 }
 
-// gateIn says whether a gate is on in a list such as a=true,b=false.
+// gateIn reports whether a gate is on in a list such as a=true,b=false.
 func gateIn(list, name string) bool {
 	for _, part := range strings.Split(list, ",") {
 		if key, value, _ := strings.Cut(strings.TrimSpace(part), "="); key == name {

@@ -1,6 +1,7 @@
 package scaledown
 
 import (
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -18,10 +19,9 @@ type Change struct {
 	Evidence report.Evidence
 }
 
-// LastChange is the last change that consolidation counts, as far as objects and
-// events still tell, zero where none does: a node or NodeClaim that comes, goes,
-// is initialized or chosen, a pod that is bound or goes, a new NodePool. Changes
-// of a NodePool's spec have no time.
+// LastChange returns the latest change that makes Karpenter reconsider consolidation, or the zero value if objects and events record
+// none: a node or NodeClaim was created, deleted, initialized or disrupted, a pod was bound or deleted, or a NodePool was created.
+// Changes of a NodePool's spec have no timestamp.
 func (c *Cluster) LastChange() Change {
 	if c.changed != nil {
 		return *c.changed
@@ -70,7 +70,7 @@ func (c *Cluster) LastChange() Change {
 		if key[0] == "Pod" {
 			key[1] = e.InvolvedObject.Namespace + "/" + key[1]
 		}
-		if k := key[0]; (k == "Pod" || k == "Node" || k == "NodeClaim") && !there[key] {
+		if k := key[0]; slices.Contains([]string{"Pod", "Node", "NodeClaim"}, k) && !there[key] {
 			at := facts.LastSeen(*e)
 			saw(at, "api:events/"+e.Namespace+"/"+e.Name, "involvedObject", k+" "+key[1], "the object existed then and has since been deleted")
 		}

@@ -83,7 +83,7 @@ func (n *Node) OwnPodsErr() error {
 // UnregisteredTaint is on a node of Karpenter's before it has its labels.
 const UnregisteredTaint = "karpenter.sh/unregistered"
 
-// NotKarpenters: a node that is not Karpenter's, as far as the objects tell.
+// NotKarpenters reports whether the Node exists and has no NodeClaim, label or taint of Karpenter.
 func (n *Node) NotKarpenters() bool {
 	if n.State.Node == nil || n.State.Managed() {
 		return false
@@ -94,8 +94,7 @@ func (n *Node) NotKarpenters() bool {
 	return !slices.ContainsFunc(n.State.Node.Spec.Taints, func(t corev1.Taint) bool { return t.Key == UnregisteredTaint })
 }
 
-// LastEvent is the last event on the node or its NodeClaim that a condition holds
-// for, up to the moment. ok is false where there is none.
+// LastEvent returns the latest matching event of the node or its NodeClaim, ignoring events after the cluster's time.
 func (n *Node) LastEvent(is func(corev1.Event) bool) (last corev1.Event, ok bool) {
 	var events []corev1.Event
 	if n.State.NodeClaim != nil {
@@ -105,7 +104,11 @@ func (n *Node) LastEvent(is func(corev1.Event) bool) (last corev1.Event, ok bool
 		events = append(events, n.in.EventsOn("Node", n.State.Node.Name)...)
 	}
 	for _, e := range events {
-		if seen := facts.LastSeen(e); !seen.After(n.in.At) && is(e) && (!ok || !seen.Before(facts.LastSeen(last))) {
+		seen := facts.LastSeen(e)
+		if seen.After(n.in.At) || !is(e) {
+			continue
+		}
+		if !ok || !seen.Before(facts.LastSeen(last)) {
 			last, ok = e, true
 		}
 	}
@@ -124,5 +127,8 @@ func (n *Node) Empty() bool {
 			pods++
 		}
 	}
-	return pods == 0 || n.in.Release.Rules.EmptyByCost && disruption.RescheduleDisruptionCost(n.State.Pods, n.in.Release.Rules) <= 1
+	if pods == 0 {
+		return true
+	}
+	return n.in.Release.Rules.EmptyByCost && disruption.RescheduleDisruptionCost(n.State.Pods, n.in.Release.Rules) <= 1
 }

@@ -222,7 +222,10 @@ func (o *Overlay) Pods(yield func(*corev1.Pod) bool) {
 // editController takes Karpenter's settings from its edited Deployment.
 func (o *Overlay) editController(e change.Edit) (err error) {
 	d, _ := o.in.KarpenterDeployment()
-	if d == nil || e.Kind != "Deployment" || e.Namespace != d.Namespace || e.Name != d.Name {
+	if d == nil || e.Kind != "Deployment" {
+		return nil
+	}
+	if e.Namespace != d.Namespace || e.Name != d.Name {
 		return nil
 	}
 	if o.controller, err = patched(cmp.Or(o.controller, d), e); err == nil {

@@ -106,11 +106,14 @@ func (o *Overlay) editHPA(e change.Edit) error {
 		return snapshot.ErrNoTarget
 	}
 	hpa, err := patched(was, e)
-	if least := hpa.Spec.MinReplicas; err == nil && least != nil && (was.Spec.MinReplicas == nil || *least > *was.Spec.MinReplicas) {
+	if err != nil || hpa.Spec.MinReplicas == nil {
+		return err
+	}
+	if least := hpa.Spec.MinReplicas; was.Spec.MinReplicas == nil || *least > *was.Spec.MinReplicas {
 		target := hpa.Spec.ScaleTargetRef
 		o.scaleUp(change.Object{Kind: target.Kind, Namespace: e.Namespace, Name: target.Name}, int64(*least))
 	}
-	return err
+	return nil
 }
 
 // scaleUp counts the new replicas of a workload as healthy, and as pods that need a node.
@@ -125,8 +128,8 @@ func (o *Overlay) scaleUp(target change.Object, to int64) {
 			o.recount(pdb, replicas)
 		}
 	}
-	const mostAdded = 10 // a fix adds one, unless the status is of other pods than those that were read
-	for range min(int(replicas)-len(pods), mostAdded) {
+	const maxAdded = 10 // a fix adds one, unless the status is of other pods than those that were read
+	for range min(int(replicas)-len(pods), maxAdded) {
 		pod := *pods[0]
 		pod.Name, pod.UID = fmt.Sprintf("%s-new-%d", target.Name, len(o.added)+1), ""
 		pod.Spec.NodeName, pod.Spec.Volumes, pod.Status = "", nil, corev1.PodStatus{Phase: corev1.PodPending}
@@ -190,7 +193,8 @@ func (o *Overlay) countSelected(pdb *policyv1.PodDisruptionBudget) (expected, he
 	for _, pod := range o.Selected(pdb) {
 		expected, scalable = expected+1, scalable && hasScale(pod)
 		// The pods that a simulation creates have no conditions.
-		if HasReady(pod, corev1.ConditionTrue) || len(pod.Status.Conditions) == 0 && pod.Status.Phase == corev1.PodRunning || slices.Contains(o.added, pod) {
+		simulated := len(pod.Status.Conditions) == 0 && pod.Status.Phase == corev1.PodRunning
+		if HasReady(pod, corev1.ConditionTrue) || simulated || slices.Contains(o.added, pod) {
 			healthy++
 		}
 	}
@@ -203,7 +207,10 @@ func statusOf(pdb *policyv1.PodDisruptionBudget, expected, healthy int32, scalab
 	status := policyv1.PodDisruptionBudgetStatus{ObservedGeneration: max(1, pdb.Generation), ExpectedPods: expected, CurrentHealthy: healthy}
 	value := cmp.Or(pdb.Spec.MaxUnavailable, pdb.Spec.MinAvailable)
 	n, err := intstr.GetScaledValueFromIntOrPercent(value, int(expected), true)
-	if err != nil || expected <= 0 || !scalable && (pdb.Spec.MaxUnavailable != nil || value.Type == intstr.String) {
+	if err != nil || expected <= 0 {
+		return status
+	}
+	if needsScale := pdb.Spec.MaxUnavailable != nil || value.Type == intstr.String; needsScale && !scalable {
 		return status
 	}
 	status.DesiredHealthy = int32(min(max(n, 0), math.MaxInt32))

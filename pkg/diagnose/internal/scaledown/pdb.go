@@ -17,11 +17,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Blocks: a PodDisruptionBudget allows no eviction now, which keeps these pods on the
-// node. besides is what else is to be said of that.
+// Blocks returns the finding for a PodDisruptionBudget that allows no eviction of the named pods. besides is appended to its summary.
 func (n *Node) Blocks(pdb *policyv1.PodDisruptionBudget, pods []string, besides string) report.Finding {
 	s := pdb.Status
-	lasts, confidence := pdbLasts(pdb)
+	lasts, confidence := pdbOutlook(pdb)
 	f := report.NewFinding(report.PDBBlocks, confidence, n.Subject(),
 		fmt.Sprintf("%s is blocked by PodDisruptionBudget %s/%s, which allows 0 disruptions (%d of %d expected pods healthy, %d desired) and selects %s; %s%s.",
 			n.Title(), pdb.Namespace, pdb.Name, s.CurrentHealthy, s.ExpectedPods, s.DesiredHealthy, Some(pods), lasts, besides))
@@ -74,15 +73,15 @@ func (n *Node) unplaced(pdb *policyv1.PodDisruptionBudget) *corev1.Pod {
 		return nil
 	}
 	for i := range pods {
-		if p := &pods[i]; p.Namespace == pdb.Namespace && p.Spec.NodeName == "" && facts.Active(p) && slices.Contains(n.in.Matching.Matching(p), pdb) {
+		if p := &pods[i]; p.Namespace == pdb.Namespace && awaitsNode(p) && slices.Contains(n.in.Matching.Matching(p), pdb) {
 			return p
 		}
 	}
 	return nil
 }
 
-// pdbLasts says whether the budget can come to allow an eviction by itself.
-func pdbLasts(pdb *policyv1.PodDisruptionBudget) (string, report.Confidence) {
+// pdbOutlook describes whether and when the budget will allow an eviction without a change.
+func pdbOutlook(pdb *policyv1.PodDisruptionBudget) (string, report.Confidence) {
 	s := pdb.Status
 	switch {
 	case syncFailed(pdb) != nil:
@@ -140,21 +139,21 @@ func PDBEvidence(pdb *policyv1.PodDisruptionBudget) []report.Evidence {
 	return append(out, field("spec.selector", selector, means))
 }
 
-// awaited is the pod that has to get well before the budget allows an eviction, and what ails it.
+// awaited names the pod that must become ready before the budget allows an eviction, and why it is not ready.
 func (n *Node) awaited(pdb *policyv1.PodDisruptionBudget) string {
 	s := pdb.Status
-	ill := n.in.unreadyOf(pdb)
-	if ill == nil || s.CurrentHealthy >= s.ExpectedPods || s.DesiredHealthy >= s.ExpectedPods && s.CurrentHealthy >= s.DesiredHealthy {
+	unready := n.in.unreadyPodOf(pdb)
+	if unready == nil || s.CurrentHealthy >= s.ExpectedPods {
 		return ""
 	}
-	return "pod " + PodName(ill) + " " + ails(ill)
+	return "pod " + PodName(unready) + " " + unreadyReason(unready)
 }
 
-// ails says in few words why a pod is not ready, as far as its status tells.
-func ails(pod *corev1.Pod) string {
+// unreadyReason describes why a pod is not ready, from its container statuses.
+func unreadyReason(pod *corev1.Pod) string {
 	for _, c := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
 		switch last := c.LastTerminationState.Terminated; {
-		case c.Ready || c.State.Terminated != nil && c.State.Terminated.ExitCode == 0:
+		case c.Ready, c.State.Terminated != nil && c.State.Terminated.ExitCode == 0:
 			continue
 		case c.State.Waiting != nil && c.State.Waiting.Reason == "CrashLoopBackOff" && last != nil:
 			return fmt.Sprintf("is in CrashLoopBackOff (%s, exit code %d)", cmp.Or(check.Cut(last.Reason, 30), "Error"), last.ExitCode)
@@ -165,11 +164,12 @@ func ails(pod *corev1.Pod) string {
 	return "is not ready"
 }
 
-// unreadyOf is a pod that the budget selects and does not count as healthy.
-func (c *Cluster) unreadyOf(pdb *policyv1.PodDisruptionBudget) *corev1.Pod {
+// unreadyPodOf is a pod that the budget selects and does not count as healthy.
+func (c *Cluster) unreadyPodOf(pdb *policyv1.PodDisruptionBudget) *corev1.Pod {
 	for i := range c.Pods {
 		pod := &c.Pods[i]
-		if pod.Namespace != pdb.Namespace || pod.DeletionTimestamp != nil || pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed || !HasReady(pod, corev1.ConditionFalse) {
+		ended := pod.DeletionTimestamp != nil || pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
+		if pod.Namespace != pdb.Namespace || ended || !HasReady(pod, corev1.ConditionFalse) {
 			continue
 		}
 		if slices.Contains(c.Matching.Matching(pod), pdb) {
@@ -207,3 +207,5 @@ func PDBName(key string, pdb *policyv1.PodDisruptionBudget) string {
 	}
 	return "PDB " + key
 }
+
+func awaitsNode(pod *corev1.Pod) bool { return pod.Spec.NodeName == "" && facts.Active(pod) }

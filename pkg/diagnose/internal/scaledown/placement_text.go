@@ -14,8 +14,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// mostReasons is how many reasons are listed for a pod.
-const mostReasons = 5
+// maxReasons is how many reasons are listed for a pod.
+const maxReasons = 5
 
 // AndOthers counts pods beside the one that is named.
 func AndOthers(n int) string {
@@ -44,8 +44,8 @@ func ReasonsText(reasons []placement.Reason) string {
 	for _, r := range reasons {
 		out = append(out, check.Plural(r.Nodes, "node")+": "+ReasonText(r))
 	}
-	if len(out) > mostReasons {
-		out = append(out[:mostReasons], fmt.Sprintf("and %s", check.Plural(len(out)-mostReasons, "more reason")))
+	if len(out) > maxReasons {
+		out = append(out[:maxReasons], fmt.Sprintf("and %s", check.Plural(len(out)-maxReasons, "more reason")))
 	}
 	return strings.Join(out, "; ")
 }
@@ -72,7 +72,7 @@ func ReasonText(r placement.Reason) string {
 // NoFitEvidence is what shows that a pod has no place, and its sum.
 func NoFitEvidence(pod placement.Pod) (because []report.Evidence, sum string) {
 	var sums []string
-	for _, r := range pod.Reasons[:min(len(pod.Reasons), mostReasons)] {
+	for _, r := range pod.Reasons[:min(len(pod.Reasons), maxReasons)] {
 		if r.Check != placement.Resources {
 			because = append(because, report.Evidence{Source: "api:nodes/" + r.Example.Name(), Field: fieldOf(r.Check), Value: ReasonText(r), Means: fmt.Sprintf("applies to %s for pod %s", check.Plural(r.Nodes, "node"), PodName(pod.Pod))})
 			continue
@@ -101,8 +101,8 @@ func fieldOf(check placement.Check) string {
 	return "metadata.labels"
 }
 
-// mostMoves is how many moves of a plan are told.
-const mostMoves = 8
+// maxMoves is how many pod moves are listed as evidence.
+const maxMoves = 8
 
 func MovesText(moves []placement.Move) string {
 	const most = 3
@@ -122,7 +122,7 @@ func MovesEvidence(moves []placement.Move) (because []report.Evidence, sum strin
 	var targets []*disruption.Node
 	come := map[*disruption.Node][]*corev1.Pod{}
 	for i, m := range moves {
-		if i < mostMoves {
+		if i < maxMoves {
 			cpu, memory := requested(m.Pod, corev1.ResourceCPU), requested(m.Pod, corev1.ResourceMemory)
 			because = append(because, PodField(m.Pod, "spec.containers[].resources.requests", "cpu "+cpu.String()+", memory "+memory.String(), "the simulation moves the pod to node "+m.To.Name()))
 		}
@@ -132,10 +132,10 @@ func MovesEvidence(moves []placement.Move) (because []report.Evidence, sum strin
 		come[m.To] = append(come[m.To], m.Pod)
 	}
 	var sums []string
-	for _, t := range targets[:min(len(targets), mostMoves)] {
+	for _, t := range targets[:min(len(targets), maxMoves)] {
 		sums = append(sums, "node "+t.Name()+": "+room(t, come[t], corev1.ResourceCPU)+", "+room(t, come[t], corev1.ResourceMemory))
 	}
-	if more := len(targets) - mostMoves; more > 0 {
+	if more := len(targets) - maxMoves; more > 0 {
 		sums = append(sums, check.Plural(more, "more node"))
 	}
 	return because, strings.Join(sums, "; ")

@@ -26,7 +26,7 @@ import (
 const (
 	MetricsFile   = "cluster/karpenter-metrics.txt"
 	MetricsSource = "karpenter:metrics"
-	// OwnPriceLabel tells the price of the launched offering, where the provider
+	// OwnPriceLabel holds the price of the launched offering, where the provider
 	// writes it (the KWOK provider does).
 	OwnPriceLabel = "eks-node-viewer/instance-price"
 )
@@ -133,7 +133,8 @@ func PriceFile(c *Cluster) string {
 	nodes, capacityTypes := map[line][]*disruption.Node{}, map[string]bool{}
 	for _, n := range c.Nodes {
 		name, o := offeringOf(n)
-		if n.Node != nil && ControlPlane(n.Node) || !slices.Contains([]string{"on-demand", "spot", "reserved"}, o.CapacityType) {
+		controlPlane := n.Node != nil && ControlPlane(n.Node)
+		if controlPlane || !slices.Contains([]string{"on-demand", "spot", "reserved"}, o.CapacityType) {
 			continue
 		}
 		if capacityTypes[o.CapacityType] = true; isLabelValue(name) {
@@ -213,7 +214,8 @@ func SizeOf(s placement.Size) report.PlanSize {
 // Saving is the difference of two sizes. Its cost is known if the nodes without a price are the same in both.
 func Saving(before, after placement.Size) report.PlanSize {
 	saves := placement.Size{Nodes: before.Nodes - after.Nodes, Cores: before.Cores - after.Cores, Cost: before.Cost - after.Cost}
-	if before.Unpriced != after.Unpriced || Rounded(before.UnpricedCores-after.UnpricedCores) != 0 || before.Unpriced > 0 && before.Cost == 0 {
+	unpricedChanged := before.Unpriced != after.Unpriced || Rounded(before.UnpricedCores-after.UnpricedCores) != 0
+	if noPrices := before.Unpriced > 0 && before.Cost == 0; unpricedChanged || noPrices {
 		saves.Unpriced = max(before.Unpriced-after.Unpriced, after.Unpriced-before.Unpriced, 1)
 	}
 	return SizeOf(saves)

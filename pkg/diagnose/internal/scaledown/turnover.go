@@ -56,7 +56,10 @@ func Disruptions(counts map[report.Reason]int) string {
 // AddTurnover completes the summary of a NodePool.
 func AddTurnover(c *Cluster, pool string, to *report.PoolSummary) {
 	t := TurnoverOf(c, pool)
-	if t == nil || !t.High && len(t.Nodes) == 0 && t.Source == turnover.FromEvents {
+	if t == nil {
+		return
+	}
+	if noEvents := len(t.Nodes) == 0 && t.Source == turnover.FromEvents; noEvents && !t.High {
 		return
 	}
 	to.Turnover, to.Removed = &t.Turnover, map[string]int{}

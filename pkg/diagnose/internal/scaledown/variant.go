@@ -41,7 +41,13 @@ func (c *Cluster) After(edits []change.Edit) (*Cluster, error) {
 // outdated reports whether an event is Karpenter's report of a blocker, which the objects of a variant show again if it remains, or
 // a scheduling result that the edits can change.
 func (c *Cluster) outdated(e *corev1.Event) bool {
-	return c.base != nil && e.Reason == "DisruptionBlocked" || c.rescheduled && e.Reason == "Unconsolidatable"
+	switch e.Reason {
+	case "DisruptionBlocked":
+		return c.base != nil
+	case "Unconsolidatable":
+		return c.rescheduled
+	}
+	return false
 }
 
 // BudgetsAt is the moment at which the budgets of a NodePool count. In a variant that may be the start of a window that was opened.

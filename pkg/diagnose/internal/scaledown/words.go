@@ -44,7 +44,7 @@ func (c *Cluster) Clock(t time.Time) string {
 	return t.In(c.ClockZone()).Format(layout) + c.ZoneName()
 }
 
-// Some are the first few of many names, and how many are left.
+// Some lists the first few names and counts the rest.
 func Some(names []string) string {
 	const most = 6
 	if len(names) == 0 {
@@ -56,7 +56,7 @@ func Some(names []string) string {
 	return strings.Join(names[:most], ", ") + " and " + check.Plural(len(names)-most, "other")
 }
 
-// Span is a duration as a person says it, exact to the second.
+// Span formats a duration to the second, without trailing zero units.
 func Span(d time.Duration) string {
 	text := d.Round(time.Second).String()
 	if rest, ok := strings.CutSuffix(text, "m0s"); ok {
@@ -107,7 +107,7 @@ type Controller struct {
 	Container corev1.Container
 }
 
-// Telling is the label by which a pod is best told from others.
+// Telling returns the label that best identifies a pod's application.
 func Telling(labels map[string]string) (key, value string, ok bool) {
 	for _, key := range []string{"app.kubernetes.io/name", "k8s-app", "app"} {
 		if labels[key] != "" {
@@ -132,7 +132,7 @@ func LookUp[T any](items []T, key func(*T) (namespace, name string)) func(namesp
 	return func(namespace, name string) bool { return there[[2]string{namespace, name}] }
 }
 
-// OfPods says something of one pod by its name, and of several by their number.
+// OfPods builds a clause about one pod by its name, or about several by their number.
 func OfPods(names []string, one, several string) string {
 	if len(names) == 1 {
 		return "pod " + names[0] + " " + one

@@ -17,8 +17,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// WorkloadName is what made a pod: its controller, and that of a ReplicaSet that is
-// named as a Deployment names its own.
+// WorkloadName names the pod's controller, or the Deployment of its ReplicaSet.
 func WorkloadName(pod *corev1.Pod) string {
 	for _, owner := range pod.OwnerReferences {
 		if owner.Controller == nil || !*owner.Controller {
@@ -109,7 +108,7 @@ func (c *Cluster) InTemplate(pod *corev1.Pod, spec any, r report.Remedy) report.
 }
 
 // SpreadPatch sets a field of the pod's topology spread constraint with a key. It is nil where the key, by which
-// a patch merges, does not tell one constraint.
+// a patch merges, does not identify one constraint.
 func SpreadPatch(pod *corev1.Pod, key, field string, value any) any {
 	var matching []any
 	for _, c := range pod.Spec.TopologySpreadConstraints {

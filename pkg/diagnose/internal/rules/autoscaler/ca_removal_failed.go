@@ -17,9 +17,9 @@ import (
 
 func init() { nodeRule(caRemovalFailed, report.CARemovalFailed) }
 
-// lastTry is for how long a failed removal tells why the node is still there. The
-// autoscaler tries again once the node has been unneeded anew.
-const lastTry = 3 * time.Hour
+// failureValidity is how long a failed removal explains why the node still exists. The autoscaler retries once the node has been
+// unneeded for long enough again.
+const failureValidity = 3 * time.Hour
 
 var removalErrors = signatures.Load("autoscaler-removal")
 
@@ -27,12 +27,14 @@ var removalErrors = signatures.Load("autoscaler-removal")
 // (Cluster Autoscaler 1.36, core/scaledown/actuation).
 func caRemovalFailed(a *Node) []report.Finding {
 	event, ok := a.LastEvent(func(e corev1.Event) bool { return scaledown.AutoscalerEvent(e) && e.Reason == "ScaleDownFailed" })
-	if !ok || a.At.Sub(facts.LastSeen(event)) > lastTry {
+	if !ok || a.At.Sub(facts.LastSeen(event)) > failureValidity {
 		return nil
 	}
 	age := scaledown.Span(a.At.Sub(facts.LastSeen(event)))
 	why := a.whyFailed(event.Message)
-	if m, known := removalErrors.Match(why); known && (m.Step == "readLog" || m.Reason == "EvictionRejected") && scaledown.Unblocked(a.Node) {
+	failure, recognized := removalErrors.Match(why)
+	drainFailed := recognized && (failure.Step == "readLog" || failure.Reason == "EvictionRejected")
+	if drainFailed && scaledown.Unblocked(a.Node) {
 		return nil // the simulated fix lifts what failed the drain
 	}
 	f := report.NewFinding(report.CARemovalFailed, report.Proven, a.Subject(),
@@ -56,7 +58,7 @@ func caRemovalFailed(a *Node) []report.Finding {
 	return []report.Finding{f}
 }
 
-// whyFailed is the message without what says that it failed.
+// whyFailed returns the cause in the message of a ScaleDownFailed event.
 func (a *Node) whyFailed(message string) string {
 	if _, why, ok := strings.Cut(message, "failed to delete "+a.State.Node.Name+": "); ok {
 		return why

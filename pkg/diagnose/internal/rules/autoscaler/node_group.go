@@ -119,7 +119,7 @@ func (c Cluster) members(g *autoscaler.Group) (out []*Node) {
 // ofGroup selects the node's findings for the report of its group. moot are the blockers of a node that is needed regardless.
 func (a *Node) ofGroup(found []report.Finding) (decisive, moot []report.Finding) {
 	for _, f := range found {
-		ofBounds := f.Subject.Kind == "ClusterAutoscaler" || f.Code == report.CAMinSize && f.Reason == ""
+		ofBounds := f.Subject.Kind == "ClusterAutoscaler" || isGroupMinimum(f)
 		switch {
 		case ofBounds, f.Code == report.ProbablyRemovable, f.Code == report.CACooldown: // the forecast stands for the nodes that can go
 		case f.Code.Has(report.Liftable) && a.verdict.Needed() && !a.State.Node.Spec.Unschedulable:
@@ -136,7 +136,7 @@ func (a *Node) ofGroup(found []report.Finding) (decisive, moot []report.Finding)
 func weighMinimum(findings []report.Finding, members []*Node) {
 	for i, f := range findings {
 		frees := func(a *Node) bool { return GroupSubject(*a.Group) == f.Subject && !a.neededByPods() }
-		if f.Code == report.CAMinSize && f.Reason == "" && !slices.ContainsFunc(members, frees) {
+		if isGroupMinimum(f) && !slices.ContainsFunc(members, frees) {
 			findings[i].Severity = report.Info
 			findings[i].Remedies = []report.Remedy{{Summary: "No change is needed: the pods keep every node with a lower minimum size too."}}
 		}
@@ -179,3 +179,5 @@ func (c Cluster) forecast(result *scaledown.PoolResult, subject report.Subject, 
 		result.Blocking = nil // which nodes a fix frees depends on where the pods of the removed ones go; plan simulates that
 	}
 }
+
+func isGroupMinimum(f report.Finding) bool { return f.Code == report.CAMinSize && f.Reason == "" }

@@ -22,7 +22,7 @@ func init() {
 	removalRule(func(a *Node) []report.Finding { return []report.Finding{removedByAutoscaler(a)} }, report.AlreadyDisrupting)
 }
 
-// hangs: the node was chosen long ago, and is neither gone nor let go.
+// hangs reports a node that has had the taint ToBeDeletedByClusterAutoscaler for far longer than a removal takes.
 func (a *Node) hangs() []report.Finding {
 	taint, since, ok := autoscaler.TaintOf(a.State.Node, autoscaler.ToBeDeletedTaint)
 	age := a.At.Sub(since)
@@ -77,9 +77,11 @@ func (a *Node) hangs() []report.Finding {
 func (a *Node) refilled(taint corev1.Taint, since time.Time) (report.Finding, bool) {
 	for _, pod := range a.State.Pods {
 		i := slices.IndexFunc(pod.Spec.Tolerations, func(t corev1.Toleration) bool {
-			return t.Operator == corev1.TolerationOpExists && (t.Key == "" || t.Key == taint.Key) && (t.Effect == "" || t.Effect == taint.Effect)
+			coversKey, coversEffect := t.Key == "" || t.Key == taint.Key, t.Effect == "" || t.Effect == taint.Effect
+			return t.Operator == corev1.TolerationOpExists && coversKey && coversEffect
 		})
-		if i < 0 || autoscaler.IsDaemonSet(pod) || autoscaler.IsMirror(pod) || !facts.Active(pod) || !pod.CreationTimestamp.After(since) {
+		evictable := !autoscaler.IsDaemonSet(pod) && !autoscaler.IsMirror(pod) && facts.Active(pod)
+		if i < 0 || !evictable || !pod.CreationTimestamp.After(since) {
 			continue
 		}
 		name, workload := scaledown.PodName(pod), scaledown.WorkloadName(pod)
@@ -96,7 +98,7 @@ func (a *Node) refilled(taint corev1.Taint, since time.Time) (report.Finding, bo
 	return report.Finding{}, false
 }
 
-// silentSince: the node's kubelet fell silent after a moment.
+// silentSince reports whether the node's Ready condition became Unknown at or after a time.
 func silentSince(node *corev1.Node, since time.Time) bool {
 	return slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
 		return c.Type == corev1.NodeReady && c.Status == corev1.ConditionUnknown && !c.LastTransitionTime.Time.Before(since)
@@ -111,7 +113,8 @@ func (c Cluster) Removed(node string) bool {
 			continue
 		}
 		_, since, ok := autoscaler.TaintOf(n.Node, autoscaler.ToBeDeletedTaint)
-		return ok && !since.IsZero() && c.At.Sub(since) >= placement.LateRemoval && silentSince(n.Node, since)
+		overdue := ok && !since.IsZero() && c.At.Sub(since) >= placement.LateRemoval
+		return overdue && silentSince(n.Node, since)
 	}
 	return false
 }

@@ -20,15 +20,17 @@ func (a *Node) Conclude(found []report.Finding) []report.Finding {
 	if a.Considered() == nil {
 		return found
 	}
+	decidedOtherwise := v.Kept() || (a.EventsErr == nil && v.Removable())
 	for i, f := range found {
+		blocksOnlyScaleDown := f.Code.Has(report.Liftable) && !f.Code.Has(report.BlocksEviction)
 		switch {
 		case f.Code == report.CACooldown && a.removable(found):
 			found[i].State = "can go"
 		case f.Code == report.CACooldown && !v.Barred(placement.Overdue) && v.Kept():
 			found[i].Role = report.RoleContext // the node stays after the wait too
-		case f.Code == report.CASystemPodWithoutPDB && f.Severity == report.Info && (v.Kept() || a.EventsErr == nil && v.Removable()):
+		case f.Code == report.CASystemPodWithoutPDB && f.Severity == report.Info && decidedOtherwise:
 			found[i].Role = report.RoleContext // it has timed out, and another finding decides
-		case v.Needed() && f.Code.Has(report.Liftable) && !f.Code.Has(report.BlocksEviction) && f.Subject.Kind == "Node":
+		case v.Needed() && blocksOnlyScaleDown && f.Subject.Kind == "Node":
 			found[i].Severity, found[i].Role = report.Info, report.RoleContext // lifting it frees nothing, and no drain waits for it
 		}
 	}
@@ -49,7 +51,7 @@ func (a *Node) Conclude(found []report.Finding) []report.Finding {
 // removable: the verdict removes the node, and neither a failed attempt nor a stuck drain says otherwise.
 func (a *Node) removable(found []report.Finding) bool {
 	return a.verdict.Removable() && !slices.ContainsFunc(found, func(f report.Finding) bool {
-		return f.Severity != report.Info && f.Code != report.CAUnready && f.Code != report.BarePodLost && f.Code != report.DoNotDisruptIgnored
+		return f.Severity != report.Info && !slices.Contains([]report.Code{report.CAUnready, report.BarePodLost, report.DoNotDisruptIgnored}, f.Code)
 	})
 }
 

@@ -7,8 +7,7 @@ func init() {
 	nodeRule(nodeUpdateFailed, report.NodeUpdateFailed)
 }
 
-// leaving: somebody removes or empties the node, and that does not come to its end. Of a
-// node with a NodeClaim that is told by what the claim says.
+// leaving reports a deletion or drain that does not finish. Karpenter's rules cover nodes with a NodeClaim.
 func leaving(n *Node) []report.Finding {
 	if n.State.Node == nil || n.State.Managed() {
 		return nil
@@ -23,7 +22,7 @@ func leaving(n *Node) []report.Finding {
 	return out
 }
 
-// nodeUpdateFailed: a budget that stops the drain says more than that it stops.
+// nodeUpdateFailed omits a failed drain that a PodDisruptionBudget explains, because that has its own finding.
 func nodeUpdateFailed(n *Node) []report.Finding {
 	out := n.ConfigFailed()
 	if len(out) > 0 && out[0].Reason == "DrainFailed" && len(n.Plan().Held) > 0 {

@@ -30,7 +30,7 @@ var (
 // ConfigFailed: OpenShift's operator says that it cannot update the node, and why.
 func (n *Node) ConfigFailed() []report.Finding {
 	o := n.State.Node
-	if o == nil || o.Annotations[configState] != "Degraded" && o.Annotations[configState] != "Unreconcilable" {
+	if o == nil || !slices.Contains([]string{"Degraded", "Unreconcilable"}, o.Annotations[configState]) {
 		return nil
 	}
 	reason := o.Annotations[configReason]
@@ -49,7 +49,7 @@ func (n *Node) ConfigFailed() []report.Finding {
 	return []report.Finding{f}
 }
 
-// DrainFails: an event on the node says that whoever updates or removes it cannot empty it.
+// DrainFails reports a failed drain from the event of the controller that updates or removes the node.
 func (n *Node) DrainFails() []report.Finding {
 	event, ok := n.LastEvent(func(e corev1.Event) bool {
 		if slices.Contains([]string{"karpenter", "cluster-autoscaler"}, e.Source.Component) {
@@ -80,7 +80,7 @@ func (n *Node) DrainFails() []report.Finding {
 // talosEvicts is what Talos writes into the kernel log where it cannot empty its node before an upgrade.
 var talosEvicts = regexp.MustCompile(`\[talos\].*failed to evict pod ([\w.-]+/[\w.-]+): (.+)`)
 
-// talosDrain: Talos empties its node itself, and tells of it in the kernel log alone.
+// talosDrain reports a failed drain by Talos, which records it only in the kernel log.
 func (n *Node) talosDrain() []report.Finding {
 	o := n.State.Node
 	if !strings.HasPrefix(o.Status.NodeInfo.OSImage, "Talos") {

@@ -21,8 +21,7 @@ const latePod = 5 * time.Minute
 // karpenterFinalizer is on nodes of Karpenter's: it ends the instance before it takes it off.
 const karpenterFinalizer = "karpenter.sh/termination"
 
-// NotGone: the node's object was deleted, and finalizers keep it. idle says that
-// Karpenter, which takes off its own, does not run.
+// NotGone reports a deleted Node that finalizers keep. idle means that Karpenter is not running to remove its own.
 func (n *Node) NotGone(idle bool) []report.Finding {
 	o := n.State.Node
 	if !n.DeletionOverdue() {
@@ -60,7 +59,7 @@ func (n *Node) NotGone(idle bool) []report.Finding {
 	return []report.Finding{f}
 }
 
-// PodsNotGone: the node is being emptied, and pods that were deleted do not end.
+// PodsNotGone reports pods that are stuck in Terminating on a cordoned node.
 func (n *Node) PodsNotGone() []report.Finding {
 	if n.State.Node == nil || !n.State.Node.Spec.Unschedulable {
 		return nil

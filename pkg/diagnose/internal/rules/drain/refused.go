@@ -44,8 +44,8 @@ func (n *Node) Refused() []report.Finding {
 			f.Subject, f.Headline = n.Subject(), check.Headline(fmt.Sprintf("%d PodDisruptionBudgets select pod %s, so it cannot be evicted", len(h.PDBs), name))
 			f.Remedies = append(scaledown.Remedies(scaledown.Fixes(n.Cluster).DropDuplicates(h.PDBs)...), f.Remedies...)
 		}
-		told := slices.ContainsFunc(out, func(other report.Finding) bool { return other.Subject == f.Subject && other.Key == f.Key })
-		if !told && len(out) < scaledown.MostPods {
+		reported := slices.ContainsFunc(out, func(other report.Finding) bool { return other.Subject == f.Subject && other.Key == f.Key })
+		if !reported && len(out) < scaledown.MostPods {
 			out = append(out, f)
 		}
 	}
@@ -68,7 +68,10 @@ func (n *Node) policyIgnored(pdb *policyv1.PodDisruptionBudget) string {
 // whoever asks: the Cluster Autoscaler, or a person. Of a cordoned node it does not matter who else may remove it.
 func evictionRefused(n *Node) []report.Finding {
 	cordoned := n.NotKarpenters() && n.State.Node.Spec.Unschedulable
-	if n.PDBsErr != nil || n.Autoscaled() == nil && !n.Unmanaged() && !cordoned {
+	if n.PDBsErr != nil {
+		return nil
+	}
+	if n.Autoscaled() == nil && !n.Unmanaged() && !cordoned {
 		return nil
 	}
 	return n.Refused()

@@ -77,7 +77,8 @@ func dayLegend(seen map[int]bool) string {
 // spare is a figure of how many of the pool's nodes its pods need at least; none
 // where they need all of them, or not all is known.
 func (p *Pool) spare() []report.Figure {
-	if p.WithoutPods || !p.NodesKnown() || p.PodsErr != nil || p.waiting > 0 {
+	podsKnown := !p.WithoutPods && p.PodsErr == nil
+	if !podsKnown || !p.NodesKnown() || p.waiting > 0 {
 		return nil
 	}
 	pool, needed := floor.Of(p.Members), 0
@@ -105,7 +106,7 @@ func (p *Pool) whyZero(group []ReasonState) report.Figure {
 	i := group[0].Allowance.DecidedBy[0]
 	b := &p.Spec.Budgets[i]
 	text := fmt.Sprintf("spec.disruption.budgets[%d] allows %s nodes", i, strings.Replace(b.Nodes, "%", "% of", 1))
-	if w, ok := b.Current(p.At); ok && !w.From.IsZero() && !w.To.IsZero() && w.To.Sub(w.From) < 24*time.Hour {
+	if w, ok := b.Current(p.At); ok && shorterThanDay(w) {
 		text += fmt.Sprintf(" from %s to %s", w.From.In(p.ClockZone()).Format("15:04"), w.To.In(p.ClockZone()).Format("15:04"))
 		if !group[0].changes {
 			text += ", and other windows cover the rest"
@@ -145,4 +146,8 @@ func (p *Pool) zeroHeadline(group []ReasonState, until string) string {
 		return noNodesNow + text
 	}
 	return text
+}
+
+func shorterThanDay(w budget.Window) bool {
+	return !w.From.IsZero() && !w.To.IsZero() && w.To.Sub(w.From) < 24*time.Hour
 }

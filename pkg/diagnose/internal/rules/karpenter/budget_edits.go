@@ -97,8 +97,7 @@ func (p *Pool) allowTwo(at time.Time, others string) report.Remedy {
 	return report.Remedy{Summary: "Allow at least 2 disruptions for Underutilized.", Steps: p.openEditor(), Effect: others}
 }
 
-// repairSchedule writes a schedule as its dialect has it, and with it each other one
-// that cannot be read: one of them is enough to close the pool.
+// repairSchedule corrects an invalid schedule, and every other one too, because a single invalid schedule blocks the whole pool.
 func (p *Pool) repairSchedule(i int) report.Remedy {
 	schedule := ""
 	if s := p.Spec.Budgets[i].Schedule; s != nil {
@@ -128,12 +127,11 @@ func (p *Pool) repairSchedule(i int) report.Remedy {
 	return r
 }
 
-// overSunday writes a range of weekdays that ends before it begins, such as sat-sun, as
-// two that do not: a week begins on Sunday.
+// overSunday splits a range of weekdays that wraps around, such as sat-sun, in two: a cron week begins on Sunday.
 func overSunday(days string) string {
 	from, to, isRange := strings.Cut(days, "-")
 	a, b := weekday(from), weekday(to)
-	if !isRange || a < 0 || b < 0 || a <= b {
+	if wraps := b >= 0 && a > b; !isRange || !wraps {
 		return days
 	}
 	all := func(from, to int) string {
@@ -170,7 +168,7 @@ func repairedSchedule(schedule string) (string, bool) {
 			days[i] = "0"
 		case day == "0-7", day == "1-7":
 			days[i] = "*"
-		case isRange && len(from) == 1 && from >= "2" && from <= "6":
+		case isRange && slices.Contains([]string{"2", "3", "4", "5", "6"}, from):
 			days[i] = from + "-6,0"
 		default:
 			days[i] = overSunday(day)

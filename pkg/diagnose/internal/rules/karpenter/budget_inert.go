@@ -72,7 +72,8 @@ func (p *Pool) undercut(i int) (report.Finding, bool) {
 		}
 		// A budget that also covers other reasons would leave those unlimited during the window.
 		sameReasons := !slices.ContainsFunc(p.States, func(s ReasonState) bool { return b.AppliesTo(s.Reason) != always.AppliesTo(s.Reason) })
-		if rests, ok := restsOf(b.Windows(p.At, p.At.Add(4*week)), p.At); ok && len(rests) == 1 && sameReasons && !bySize {
+		rests, weekly := gapsBetween(b.Windows(p.At, p.At.Add(4*week)), p.At)
+		if oneGap := weekly && len(rests) == 1; oneGap && sameReasons && !bySize {
 			path := fmt.Sprintf("%s/%d", budgetsPath, k)
 			f.Remedies[0].Steps, _ = p.patchBudgets(change.Op{Op: "test", Path: path + "/nodes", Value: always.Nodes},
 				change.Op{Op: "add", Path: path + "/schedule", Value: rests[0].schedule}, change.Op{Op: "add", Path: path + "/duration", Value: strings.TrimSuffix(rests[0].length.String(), "0s")})
@@ -103,7 +104,8 @@ func (p *Pool) stricter(a, b *budget.Budget) (stricter, bySize bool) {
 // nodesOmitted: a budget with a schedule or reasons and no nodes looks like a block, but the API server sets nodes to 10%.
 // Only a NodePool that has not been applied yet shows that.
 func (p *Pool) nodesOmitted(i int) []report.Finding {
-	if b := &p.Spec.Budgets[i]; !slices.Contains(p.Object.OmitsNodes, i) || b.Schedule == nil && b.Reasons == nil {
+	b := &p.Spec.Budgets[i]
+	if unscoped := b.Schedule == nil && b.Reasons == nil; unscoped || !slices.Contains(p.Object.OmitsNodes, i) {
 		return nil
 	}
 	f := report.NewFinding(report.BudgetInert, report.Proven, p.Subject(),

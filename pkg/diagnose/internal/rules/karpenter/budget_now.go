@@ -25,8 +25,9 @@ func (p *Pool) keeps(group []ReasonState) string {
 		return slices.ContainsFunc(group, func(s ReasonState) bool { return s.Reason == reason })
 	}
 	empty, used := closed(karpenter.Empty), closed(karpenter.Underutilized) || p.OnlyEmpty()
+	aboutConsolidation := of(karpenter.Empty) || of(karpenter.Underutilized)
 	switch {
-	case p.noNodes() || (of(karpenter.Empty) || of(karpenter.Underutilized)) && empty && used:
+	case p.noNodes(), aboutConsolidation && empty && used:
 		return ""
 	case of(karpenter.Empty):
 		return "keeps empty nodes"
@@ -38,8 +39,7 @@ func (p *Pool) keeps(group []ReasonState) string {
 	return "keeps unhealthy nodes"
 }
 
-// moot: no node waits for any of the reasons, so that budgets which stop them, as is
-// meant, keep none.
+// moot reports whether no node is waiting for any of the reasons, so that budgets of 0 for them block nothing.
 func (p *Pool) moot(group []ReasonState) bool {
 	for _, s := range group {
 		switch {
@@ -67,10 +67,9 @@ func (p *Pool) moot(group []ReasonState) bool {
 	return true
 }
 
-// Now is how many nodes may go at this moment, and until when. It has no text where that
-// is not known, or nothing may go, which a finding of its own says.
+// Now shows the allowed disruptions and until when they hold. Its text is empty if they are unknown, or 0, which has its own finding.
 func (p *Pool) Now() report.Figure {
-	if p.total() == 0 && p.NodesKnown() || p.hasInvalid() {
+	if empty := p.total() == 0 && p.NodesKnown(); empty || p.hasInvalid() {
 		return report.Figure{}
 	}
 	text, open := p.nowText()
@@ -80,8 +79,7 @@ func (p *Pool) Now() report.Figure {
 	return report.Figure{Name: "budget", Text: text}
 }
 
-// nowText puts reasons together for which as many nodes may go until the same moment.
-// open: some may go for any of them.
+// nowText groups the reasons that allow the same number of disruptions until the same time. open reports whether any allows one.
 func (p *Pool) nowText() (text string, open bool) {
 	type group struct {
 		amount, until string
@@ -97,7 +95,8 @@ func (p *Pool) nowText() (text string, open bool) {
 		if s.changes {
 			until = " until " + p.Clock(s.until)
 		}
-		closed := p.AtZero(s) || p.NodesKnown() && p.total() > 0 && RemainingOf(s) <= 0
+		usedUp := p.NodesKnown() && p.total() > 0 && RemainingOf(s) <= 0
+		closed := p.AtZero(s) || usedUp
 		open = open || !closed
 		i := slices.IndexFunc(groups, func(g group) bool { return g.amount == amount && g.until == until })
 		if i < 0 {
@@ -134,8 +133,7 @@ func (p *Pool) nowText() (text string, open bool) {
 
 const none = "none"
 
-// amountNow is how many nodes may go for a reason, in words: as the budgets have it where
-// the nodes are not known.
+// amountNow describes the allowed disruptions for a reason. If the nodes are not known, it quotes the budgets' values.
 func (p *Pool) amountNow(s ReasonState) string {
 	if p.AtZero(s) {
 		return none
@@ -174,8 +172,7 @@ func (p *Pool) amountNow(s ReasonState) string {
 	return values[0] + " nodes"
 }
 
-// leastOf are the values of which the least counts, whatever the number of nodes is: one
-// percentage at most, and one number.
+// leastOf returns the lowest percentage and the lowest number among budget values.
 func leastOf(values []string) []string {
 	least := map[bool]string{}
 	amount := func(value string) float64 {

@@ -16,16 +16,15 @@ import (
 
 const week = 7 * 24 * time.Hour
 
-// mostRests is how many budgets are proposed for the time between windows.
-const mostRests = 6
+// maxGapBudgets is how many budgets are proposed for the time between windows.
+const maxGapBudgets = 6
 
-// onlyWithin closes the time outside of windows that allow some nodes: they are hardly
-// meant to slow Karpenter down while they are open, and to leave it free else.
+// onlyWithin adds budgets of 0 outside the windows that allow some nodes. Such windows are rarely meant to leave the rest unlimited.
 func (p *Pool) onlyWithin(open []karpenter.Reason) (report.Remedy, bool) {
 	groups := map[string][]karpenter.Reason{}
 	rests := map[string][]rest{}
 	for _, reason := range open {
-		list, ok := restsOf(p.opening(reason), p.At)
+		list, ok := gapsBetween(p.opening(reason), p.At)
 		if !ok {
 			continue
 		}
@@ -41,7 +40,7 @@ func (p *Pool) onlyWithin(open []karpenter.Reason) (report.Remedy, bool) {
 			patch = append(patch, change.Op{Op: "add", Path: budgetsPath + "/-", Value: restBudget{"0", reasons, r.schedule, strings.TrimSuffix(r.length.String(), "0s")}})
 		}
 	}
-	if len(patch) == 0 || len(patch) > mostRests {
+	if len(patch) == 0 || len(patch) > maxGapBudgets {
 		return report.Remedy{}, false
 	}
 	steps, after := p.patchBudgets(patch...)
@@ -76,14 +75,18 @@ func (p *Pool) opening(reason karpenter.Reason) []budget.Window {
 	return out
 }
 
-// closesTheRest compares what budgets allow with what they did, from one edge to the next.
+// closesTheRest reports whether the new budgets allow the same inside the windows, and 0 outside.
 func (p *Pool) closesTheRest(after budget.Pool, reasons []karpenter.Reason) bool {
 	for _, reason := range reasons {
 		windows := p.opening(reason)
 		for _, s := range after.Timeline(reason, manyNodes, p.At, p.At.Add(2*week)) {
 			within := slices.ContainsFunc(windows, func(w budget.Window) bool { return !w.From.After(s.From) && w.To.After(s.From) })
 			was := p.Spec.Allowed(reason, manyNodes, s.From).Allowed
-			if within && s.Allowed != was || !within && s.Allowed != 0 {
+			want := 0
+			if within {
+				want = was
+			}
+			if s.Allowed != want {
 				return false
 			}
 		}
@@ -97,8 +100,8 @@ type rest struct {
 	length   time.Duration
 }
 
-// restsOf are the times between windows, where these come anew each week.
-func restsOf(windows []budget.Window, at time.Time) ([]rest, bool) {
+// gapsBetween are the times between windows, if the windows repeat weekly.
+func gapsBetween(windows []budget.Window, at time.Time) ([]rest, bool) {
 	type gap struct{ from, to time.Time }
 	var gaps []gap
 	var end time.Time

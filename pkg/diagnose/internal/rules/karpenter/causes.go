@@ -62,7 +62,8 @@ func (n *nodeCase) causes() []scaledown.Cause {
 			add(b.code, "", b.name)
 		}
 	}
-	if d := n.need(); d != nil && d.why == placement.NoPlace && len(d.waitsFor) == 0 && n.drifted() {
+	d := n.need()
+	if unplaceable := d != nil && d.why == placement.NoPlace && len(d.waitsFor) == 0; unplaceable && n.drifted() {
 		if pool, resource := n.limitedBy(d); pool != nil {
 			add(report.PodsFitNowhere, string(resource), "spec.limits."+string(resource)+", which prevents a replacement")
 		}

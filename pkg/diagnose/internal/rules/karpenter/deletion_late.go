@@ -30,7 +30,7 @@ const (
 // terminationFinalizer is Karpenter's on nodes and NodeClaims.
 const terminationFinalizer = "karpenter.sh/termination"
 
-// deletionLate: no pod holds the deletion, and it does not go on all the same.
+// deletionLate reports a deletion that makes no progress although no pod blocks it.
 func (n *nodeCase) deletionLate(d disruption.Drain) []report.Finding {
 	var f *report.Finding
 	switch d.Stage {
@@ -42,7 +42,7 @@ func (n *nodeCase) deletionLate(d disruption.Drain) []report.Finding {
 		f = n.notTerminated()
 	}
 	if n.KarpenterStopped() && n.At.Sub(d.Started) > lateEviction {
-		f = n.nobodyEnds(d)
+		f = n.karpenterNotRunning(d)
 	}
 	if n.State.Node != nil && n.At.Sub(d.Started) > lateEviction {
 		if gone, ok := n.OnlyFinalizer(terminationFinalizer); ok {
@@ -58,8 +58,8 @@ func (n *nodeCase) deletionLate(d disruption.Drain) []report.Finding {
 	return []report.Finding{*f}
 }
 
-// nobodyEnds: Karpenter does not run, and only it takes its finalizers off.
-func (n *nodeCase) nobodyEnds(d disruption.Drain) *report.Finding {
+// karpenterNotRunning reports a deletion that cannot finish, because only Karpenter removes its finalizers.
+func (n *nodeCase) karpenterNotRunning(d disruption.Drain) *report.Finding {
 	claim := n.State.NodeClaim
 	late := scaledown.Span(n.At.Sub(d.Started))
 	f := report.NewFinding(report.DrainStuck, report.Likely, n.Subject(),
@@ -76,7 +76,8 @@ func (n *nodeCase) nobodyEnds(d disruption.Drain) *report.Finding {
 // notEvicted: pods that no budget and no annotation holds are evicted within
 // seconds by a Karpenter that works.
 func (n *nodeCase) notEvicted(d disruption.Drain) *report.Finding {
-	if n.PDBsErr != nil || n.At.Sub(d.Started) < lateEviction || !d.Ends.IsZero() && !d.Ends.After(n.At) {
+	graceElapsed := !d.Ends.IsZero() && !d.Ends.After(n.At)
+	if n.PDBsErr != nil || n.At.Sub(d.Started) < lateEviction || graceElapsed {
 		return nil
 	}
 	var names []string
@@ -123,7 +124,7 @@ func (n *nodeCase) notDetached(d disruption.Drain) *report.Finding {
 	claim := n.State.NodeClaim
 	waits := claim.Condition(karpenter.ConditionVolumesDetached)
 	if waits == nil {
-		return n.drainedAndThere(d)
+		return n.drainedNotDeleted(d)
 	}
 	if waits.Status == metav1.ConditionTrue || waits.Reason != "AwaitingVolumeDetachment" || n.At.Sub(waits.LastTransitionTime.Time) < lateDetach {
 		return nil
@@ -133,8 +134,8 @@ func (n *nodeCase) notDetached(d disruption.Drain) *report.Finding {
 	proof.At = waits.LastTransitionTime
 	because := []report.Evidence{proof}
 	which, steps, named := "VolumeAttachments", change.Inspect("", "get", "volumeattachments"), false
-	event, told := n.LastEvent(func(e corev1.Event) bool { return attachments.MatchString(e.Message) })
-	if told {
+	event, recorded := n.LastEvent(func(e corev1.Event) bool { return attachments.MatchString(e.Message) })
+	if recorded {
 		because = append(because, n.EventEvidence(event, "the remaining VolumeAttachments"))
 		if names := strings.Split(attachments.FindStringSubmatch(event.Message)[1], ", "); names[0] != "" {
 			names[0] = check.Cut(names[0], 100)
@@ -164,9 +165,9 @@ func (n *nodeCase) notDetached(d disruption.Drain) *report.Finding {
 	return &f
 }
 
-// drainedAndThere: before 1.6 no condition says what a deletion waits for once the pods
+// drainedNotDeleted: before 1.6 no condition says what a deletion waits for once the pods
 // are gone. The node's own status has the volumes that are attached.
-func (n *nodeCase) drainedAndThere(d disruption.Drain) *report.Finding {
+func (n *nodeCase) drainedNotDeleted(d disruption.Drain) *report.Finding {
 	since := Later(d.Started, n.State.NodeClaim.Status.LastPodEventTime.Time)
 	if n.PodsErr != nil || n.State.Node == nil || n.At.Sub(since) < lateInstance {
 		return nil

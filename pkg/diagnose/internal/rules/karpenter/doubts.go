@@ -14,7 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// doubt is something that would have to be known.
+// doubt is missing information that prevents a verdict.
 type doubt struct {
 	text     string
 	evidence []report.Evidence
@@ -23,8 +23,8 @@ type doubt struct {
 	headline, detail string
 }
 
-// unclaimed is what is open of a node that looks like Karpenter's, and of which
-// no NodeClaim is known. Karpenter's methods leave out a node without one
+// unclaimed is the doubt about a node that looks like Karpenter's but has
+// no known NodeClaim. Karpenter's methods leave out a node without one
 // (Karpenter 1.14, pkg/controllers/state/statenode.go: ValidateNodeDisruptable).
 func (n *nodeCase) unclaimed() []doubt {
 	sign := n.Field("metadata.labels["+karpenter.NodePoolLabel+"]", check.Cut(n.State.Node.Labels[karpenter.NodePoolLabel], 100), "marks a Karpenter node")
@@ -41,7 +41,7 @@ func (n *nodeCase) unclaimed() []doubt {
 	return []doubt{{text: text, evidence: []report.Evidence{sign, n.Field("spec.providerID", cmp.Or(check.Cut(n.State.Node.Spec.ProviderID, 100), "(absent)"), "links a NodeClaim to its node")}}}
 }
 
-// doubts are what the data leave open of a node that nothing known keeps.
+// doubts lists the missing information about a node without a known blocker.
 func (n *nodeCase) doubts() []doubt {
 	if n.pool == nil {
 		return []doubt{{text: "its NodePool, with consolidationPolicy, consolidateAfter and the disruption budgets, could not be read"}}
@@ -76,7 +76,8 @@ func (n *nodeCase) doubts() []doubt {
 				evidence: []report.Evidence{n.Field("metadata.labels[node.kubernetes.io/instance-type]", check.Cut(n.State.Labels()["node.kubernetes.io/instance-type"], 60), "not among the offerings in Karpenter's metrics")}})
 		}
 	}
-	if s, known := n.pool.stateOf(n.disruptionReason()); !known || !n.pool.NodesKnown() && s.Allowance.Allowed != budget.Unlimited || s.Allowance.Allowed == 0 {
+	s, known := n.pool.stateOf(n.disruptionReason())
+	if uncounted := !n.pool.NodesKnown() && s.Allowance.Allowed != budget.Unlimited; !known || uncounted || s.Allowance.Allowed == 0 {
 		add("allowed disruptions for %s cannot be computed without all nodes and NodeClaims", n.disruptionReason())
 	}
 	if n.Empty() {
@@ -90,8 +91,8 @@ func (n *nodeCase) doubts() []doubt {
 	return append(out, n.undecided()...)
 }
 
-// mostDoubts is how many of them are told.
-const mostDoubts = 6
+// maxDoubts bounds the doubts that are listed.
+const maxDoubts = 6
 
 // undecided is why the simulation does not show that the node is deleted or replaced.
 func (n *nodeCase) undecided() []doubt {
@@ -106,7 +107,7 @@ func (n *nodeCase) undecided() []doubt {
 		return nil
 	}
 	var out []doubt
-	for _, why := range v.Doubts[:min(len(v.Doubts), mostDoubts)] {
+	for _, why := range v.Doubts[:min(len(v.Doubts), maxDoubts)] {
 		switch {
 		case why.Why == placement.DoubtPDBs: // reported for every node
 		case why.Pod == nil:

@@ -40,8 +40,7 @@ type drifted struct {
 
 func (d drifted) age() time.Duration { return d.at.Sub(d.claim.CreationTimestamp.Time) }
 
-// driftLoop: nodes drift soon after they are made, so that replacing them does not
-// end it.
+// driftLoop reports nodes that drift soon after their creation, so that replacing them does not end the drift.
 func driftLoop(p *Pool) []report.Finding {
 	var marked []drifted
 	for _, n := range p.Members {
@@ -89,7 +88,7 @@ func (p *Pool) driftedAt(d drifted) report.Evidence {
 		Means: fmt.Sprintf("created at %s, drifted %s later", check.UTC(d.claim.CreationTimestamp.Time), scaledown.Span(d.age())), At: d.at}
 }
 
-// ofProvider: no change of the NodePool makes such drift.
+// ofProvider reports whether a drift reason comes from the cloud provider and not from a change of the NodePool.
 func ofProvider(reason string) bool {
 	return !slices.Contains([]disruption.DriftReason{disruption.NodePoolDrifted, disruption.RequirementsDrifted}, disruption.DriftReason(reason))
 }

@@ -197,5 +197,5 @@ func (n *nodeCase) driftQueue() (text, sums string, because []report.Evidence) {
 // pkg/controllers/disruption/staticdrift.go; off unless set).
 func (n *nodeCase) goesFirst() bool {
 	on, _, _ := n.FeatureGate(karpenter.GateTerminateFirstDrift)
-	return on && n.Release.Rules.Has(support.TerminateFirstDrift) && n.pool.makesNodes()
+	return on && n.Release.Rules.Has(support.TerminateFirstDrift) && n.pool.canLaunch()
 }

@@ -17,8 +17,8 @@ import (
 
 var blockedMessages = signatures.Load("karpenter-blocked")
 
-// speaks are the reasons of the events in which Karpenter says why it keeps a node.
-func speaks(e corev1.Event) bool {
+// isBlockerEvent reports whether an event is one in which Karpenter explains why it keeps a node.
+func isBlockerEvent(e corev1.Event) bool {
 	switch e.Reason {
 	case disruptionBlocked, unconsolidatable, "DeprovisioningBlocked", "ConsolidationRejected", "FailedDraining":
 		return true
@@ -26,19 +26,18 @@ func speaks(e corev1.Event) bool {
 	return false
 }
 
-// lastWord is how long what Karpenter said of a node tells why it is there: it repeats itself every quarter of an hour.
-const lastWord = 3 * time.Hour
+// blockerEventValidity is how long such an event counts. Karpenter repeats it every 15 minutes.
+const blockerEventValidity = 3 * time.Hour
 
-// byEvents is what Karpenter itself said last of a node, where the objects that decide are
-// not known.
+// byEvents returns the blocker in Karpenter's latest event, for a node whose deciding objects were not read.
 func (n *nodeCase) byEvents() (report.Finding, bool) {
-	event, ok := n.LastEvent(speaks)
-	if !ok || n.At.Sub(facts.LastSeen(event)) > lastWord {
+	event, ok := n.LastEvent(isBlockerEvent)
+	if !ok || n.At.Sub(facts.LastSeen(event)) > blockerEventValidity {
 		return report.Finding{}, false
 	}
 	m, known := blockedMessages.Match(event.Message)
 	code, age := report.Code(m.Values["code"]), n.At.Sub(facts.LastSeen(event))
-	if !known || code == report.NodeNominated && age > longPending { // a nomination has passed by then
+	if nominationExpired := code == report.NodeNominated && age > longPending; !known || nominationExpired {
 		return report.Finding{}, false
 	}
 	f := report.NewFinding(code, report.Likely, n.Subject(),

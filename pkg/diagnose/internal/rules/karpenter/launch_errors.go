@@ -15,10 +15,10 @@ import (
 
 var launchErrors = signatures.Load("karpenter-launch")
 
-// launchWords is what was said of a NodeClaim that got no instance, by its condition or
-// the last event.
-func (c *Cluster) launchWords(claim *karpenter.NodeClaim) string {
-	if l := claim.Condition(karpenter.ConditionLaunched); l != nil && l.Status != "True" && l.Message != "" && l.Reason != "AwaitingReconciliation" {
+// launchError returns why a NodeClaim got no instance, from its Launched condition or its last warning.
+func (c *Cluster) launchError(claim *karpenter.NodeClaim) string {
+	l := claim.Condition(karpenter.ConditionLaunched)
+	if failed := l != nil && l.Status != "True" && l.Reason != "AwaitingReconciliation"; failed && l.Message != "" {
 		return l.Reason + ": " + l.Message
 	}
 	var last corev1.Event
@@ -35,7 +35,7 @@ func (c *Cluster) launchWords(claim *karpenter.NodeClaim) string {
 
 // noInstance names the cause in a finding on a NodeClaim without an instance.
 func (c *Cluster) noInstance(f *report.Finding, claim *karpenter.NodeClaim) {
-	words := c.launchWords(claim)
+	words := c.launchError(claim)
 	if words == "" {
 		return
 	}

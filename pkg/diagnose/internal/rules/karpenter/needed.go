@@ -23,23 +23,28 @@ var neededCodes = []report.Code{report.PodsFitNowhere, report.NoCheaperReplaceme
 // need is why a node cannot simply be deleted. The simulator names the pod and the constraint. Karpenter's event, if there is one,
 // chooses the reason, since only Karpenter knows the instance types exactly.
 type need struct {
-	*placement.Need // nil: only the event tells of it
+	*placement.Need // nil: only an event reports it
 	verdict         *placement.Verdict
 	// why is "" where it is not known whether a cheaper node could replace it.
-	why  placement.Why
-	said *statement
+	why      placement.Why
+	reported *statement
 	// waitsFor are the nodes that take the pods once their own consolidateAfter has elapsed.
 	waitsFor []*disruption.Node
 }
 
 // explained reports whether a finding says why the node stays. Otherwise it cannot be deleted, and its replacement is in doubt.
 func (d *need) explained() bool {
-	return d.why != "" || len(d.waitsFor) > 0 || d.Need != nil && slices.Contains(floorConstraints, d.Constraint.Kind)
+	constrained := d.Need != nil && slices.Contains(floorConstraints, d.Constraint.Kind)
+	return d.why != "" || len(d.waitsFor) > 0 || constrained
 }
 
 // movable reports whether consolidation would have to find other nodes for the node's pods.
 func (n *nodeCase) movable() bool {
-	return n.State.Managed() && n.State.Node != nil && !n.going() && (n.pool == nil || !n.pool.Object.IsStatic()) && (n.PodsErr != nil || !n.Empty())
+	static := n.pool != nil && n.pool.Object.IsStatic()
+	if !n.inService() || static {
+		return false
+	}
+	return n.PodsErr != nil || !n.Empty()
 }
 
 // need is nil where the node can be deleted or replaced, and where too little is known.
@@ -54,13 +59,16 @@ func (n *nodeCase) need() *need {
 }
 
 func (n *nodeCase) findNeed(v *placement.Verdict) *need {
-	d := &need{Need: v.Need, verdict: v, why: v.Why, said: n.statement()}
-	switch {
+	d := &need{Need: v.Need, verdict: v, why: v.Why, reported: n.statement()}
 	// That the pods do not fit is outdated once they do. Prices, which only Karpenter knows, are not.
-	case d.said != nil && (v.Decision != placement.Delete || d.said.why != placement.NoPlace && d.said.why != placement.SeveralNodes):
-		d.why = d.said.why
+	aboutFit := d.reported != nil && (d.reported.why == placement.NoPlace || d.reported.why == placement.SeveralNodes)
+	outdated := aboutFit && v.Decision == placement.Delete
+	switch {
+
+	case d.reported != nil && !outdated:
+		d.why = d.reported.why
 	case v.Decision == placement.Needed && n.mergedWith() == nil:
-		d.said = nil
+		d.reported = nil
 	case v.Decision == placement.Undecided && v.Need != nil && !slices.ContainsFunc(v.Doubts, ofPlacement):
 	default:
 		return nil
@@ -83,7 +91,7 @@ func ofPlacement(d placement.Doubt) bool {
 
 // mergedWith is Karpenter's next command if that consolidates the node together with others, although it is needed alone.
 func (n *nodeCase) mergedWith() *placement.Command {
-	if v := n.Consolidation(); v.Decision != placement.Needed || len(v.Blockers) > 0 || v.NoBudget || n.statement() != nil {
+	if v := n.Consolidation(); !neededUnblocked(v) || n.statement() != nil {
 		return nil
 	}
 	s := n.Settlement()
@@ -102,13 +110,13 @@ func needed(n *nodeCase) []report.Finding {
 	}
 	var cause []report.Finding
 	if len(d.waitsFor) > 0 {
-		if cause = n.destinationConsolidateAfter(d.Need, d.waitsFor); d.said == nil || d.why == placement.NoPlace {
+		if cause = n.destinationConsolidateAfter(d.Need, d.waitsFor); d.reported == nil || d.why == placement.NoPlace {
 			return cause
 		}
 	} else if d.Need != nil && d.why != placement.BelowThreshold {
 		cause = n.constrained(d)
 	}
-	if d.why == "" || d.why == placement.BelowThreshold && n.scoresTooLow() {
+	if d.why == "" || (d.why == placement.BelowThreshold && n.scoresTooLow()) {
 		return cause
 	}
 	f := n.reasonFinding(d)
@@ -134,9 +142,9 @@ func (n *nodeCase) needFinding(code report.Code, d *need) report.Finding {
 		moving := slices.DeleteFunc(slices.Clone(n.State.Pods), func(pod *corev1.Pod) bool { return !disruption.IsReschedulable(pod) })
 		f.Figures = append(f.Figures, scaledown.LargestRequests(moving, corev1.ResourceName(d.Constraint.Key))...)
 	}
-	if d.said != nil {
-		f.Because = append([]report.Evidence{n.verdictEvidence(d.said.Event)}, f.Because...)
-		f.Summary += " Karpenter reported this at " + check.UTC(facts.LastSeen(d.said.Event)) + "."
+	if d.reported != nil {
+		f.Because = append([]report.Evidence{n.verdictEvidence(d.reported.Event)}, f.Because...)
+		f.Summary += " Karpenter reported this at " + check.UTC(facts.LastSeen(d.reported.Event)) + "."
 		if d.verdict.Decision == placement.Delete || d.verdict.Decision == placement.Replace {
 			f.Summary += " The simulation would remove the node, but Karpenter's own result takes precedence."
 		}
@@ -147,7 +155,7 @@ func (n *nodeCase) needFinding(code report.Code, d *need) report.Finding {
 	if d.why != "" && !n.drifted() {
 		f.Title = report.TitleNeeded
 	}
-	if v := d.verdict; d.said == nil && v.Decision == placement.Needed && len(v.Blockers) == 0 && !v.NoBudget {
+	if d.reported == nil && neededUnblocked(d.verdict) {
 		if n.Settlement().Removed(n.State.Name()) {
 			f.Figures = append(f.Figures, report.Figure{Name: "note", Text: "The simulation removes the node later, after other nodes."})
 		}
@@ -165,3 +173,11 @@ func keep(d *need) report.Remedy {
 	}
 	return report.Remedy{Summary: "No change is needed, unless the pods can run with lower requests or fewer scheduling constraints."}
 }
+
+// neededUnblocked reports whether only its pods keep a node.
+func neededUnblocked(v *placement.Verdict) bool {
+	return v.Decision == placement.Needed && len(v.Blockers) == 0 && !v.NoBudget
+}
+
+// inService reports whether the node has registered with Karpenter and is not being removed.
+func (n *nodeCase) inService() bool { return n.State.Managed() && n.State.Node != nil && !n.going() }

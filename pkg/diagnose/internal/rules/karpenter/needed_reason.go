@@ -146,11 +146,11 @@ func (n *nodeCase) podsFitNowhere(d *need) report.Finding {
 	if d.Need != nil {
 		n.nameNoFit(&f, d)
 	}
-	if d.said != nil {
-		if rule, ok := unmet(d.said.Message); ok {
-			f.Headline, f.Figures = check.Headline(fmt.Sprintf("pod %s cannot be rescheduled because of its %s", d.said.pod, rule)), nil
+	if d.reported != nil {
+		if rule, ok := unmet(d.reported.Message); ok {
+			f.Headline, f.Figures = check.Headline(fmt.Sprintf("pod %s cannot be rescheduled because of its %s", d.reported.pod, rule)), nil
 			f.Reason, f.Key, f.ShortFix = "UnsatisfiableTopology", rule.key, "loosen the constraint"
-			if pod := n.podCalled(d.said.pod); pod != nil {
+			if pod := n.podCalled(d.reported.pod); pod != nil {
 				f.Remedies = append([]report.Remedy{n.loosen(rule, pod)}, f.Remedies...)
 			}
 		}
@@ -193,7 +193,7 @@ func (n *nodeCase) limitedBy(d *need) (*Pool, corev1.ResourceName) {
 			}
 		}
 	}
-	if d.said == nil || n.pool == nil || !poolFailures.Is(d.said.Message, limitsExceeded) {
+	if d.reported == nil || n.pool == nil || !poolFailures.Is(d.reported.Message, limitsExceeded) {
 		return nil, ""
 	}
 	// The event does not name the resource: it is one of which another node like this would be too much.

@@ -31,7 +31,7 @@ func (n *nodeCase) replacementText(d *need) string {
 	case placement.BelowThreshold:
 		return "the savings are too small for consolidationPolicy: Balanced"
 	}
-	if d.said != nil {
+	if d.reported != nil {
 		return "Karpenter found no cheaper replacement node"
 	}
 	if n.Karpenter.Types == nil && len(n.Karpenter.Prices) > 0 {
@@ -49,8 +49,8 @@ func cheaperTypes(count string) string {
 
 // count is the number in Karpenter's event, or else the simulated one.
 func (d *need) count(simulated int) string {
-	if d.said != nil {
-		return d.said.count
+	if d.reported != nil {
+		return d.reported.count
 	}
 	return fmt.Sprint(simulated)
 }
@@ -65,8 +65,8 @@ func (n *nodeCase) noNewNodeText(d *need) string {
 		return fmt.Sprintf("a new node would exceed spec.limits.%s of NodePool %s", resource, pool.Object.Name)
 	}
 	if d.Need == nil || d.Pools == nil {
-		if d.said != nil && d.said.pod != "" {
-			return "Karpenter found that pod " + d.said.pod + " would be unschedulable"
+		if d.reported != nil && d.reported.pod != "" {
+			return "Karpenter found that pod " + d.reported.pod + " would be unschedulable"
 		}
 		return "the node's pods would not all be schedulable without it"
 	}

@@ -28,8 +28,8 @@ func (p *Pool) nodeClaims() int64 {
 	return int64(s.Running + s.Pending + s.Deleting)
 }
 
-// makesNodes: the pool is neither deleted nor said not to be ready.
-func (p *Pool) makesNodes() bool {
+// canLaunch reports whether the pool is neither being deleted nor NotReady.
+func (p *Pool) canLaunch() bool {
 	return p.Object.DeletionTimestamp == nil && !slices.ContainsFunc(p.Object.Status.Conditions, func(c metav1.Condition) bool {
 		return c.Type == "Ready" && c.Status != metav1.ConditionTrue
 	})

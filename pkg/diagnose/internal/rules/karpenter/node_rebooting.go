@@ -20,7 +20,10 @@ const rebootIssued = "RebootIssued"
 // moment, so that the node cannot be ready.
 func (c *Cluster) Restarts(node string) bool {
 	return slices.ContainsFunc(c.Karpenter.Nodes, func(n *disruption.Node) bool {
-		return n.Node != nil && n.Node.Name == node && c.Release.Rules.Reboots && n.Rebooting() && n.NodeClaim.Condition(karpenter.ConditionRebooting).Reason == rebootIssued
+		if n.Node == nil || n.Node.Name != node {
+			return false
+		}
+		return c.Release.Rules.Reboots && n.Rebooting() && n.NodeClaim.Condition(karpenter.ConditionRebooting).Reason == rebootIssued
 	})
 }
 

@@ -26,9 +26,8 @@ var (
 // constraint is a rule of a pod that Karpenter could not meet with a new node.
 type constraint struct{ kind, key string }
 
-// unmet is the one rule that Karpenter's message names for its first pod. It
-// tells what it met with each NodePool: what is said of one alone is no cause
-// if another failed for its limits or its instance types.
+// unmet returns the only constraint that Karpenter's message names for its first pod. The message lists a failure for each NodePool,
+// so the constraint is not the cause if another NodePool failed on its limits or instance types.
 func unmet(message string) (constraint, bool) {
 	_, of, _ := strings.Cut(message, " => ")
 	if next := nextPod.FindStringIndex(of); next != nil {
@@ -58,14 +57,14 @@ func (c constraint) String() string {
 func (n *nodeCase) loosen(c constraint, pod *corev1.Pod) report.Remedy {
 	r := n.InTemplate(pod, nil, report.Remedy{Summary: fmt.Sprintf("Make the %s in %s a preference, or remove it.", c, scaledown.WorkloadName(pod)),
 		Effect: "Karpenter can then launch a node for the pod, unless another constraint prevents it"})
-	if c.kind == "pod affinity" && n.besideDaemon(pod, c.key) {
+	if c.kind == "pod affinity" && n.needsDaemonSetPod(pod, c.key) {
 		r.Summary = fmt.Sprintf("Remove the %s from %s: Karpenter ignores DaemonSet pods when it simulates a new node.", c, scaledown.WorkloadName(pod))
 	}
 	return r
 }
 
-// besideDaemon says if the pod has to run beside one of a DaemonSet.
-func (n *nodeCase) besideDaemon(pod *corev1.Pod, key string) bool {
+// needsDaemonSetPod reports whether the pod has a required affinity to a DaemonSet's pod.
+func (n *nodeCase) needsDaemonSetPod(pod *corev1.Pod, key string) bool {
 	if pod.Spec.Affinity == nil || pod.Spec.Affinity.PodAffinity == nil {
 		return false
 	}

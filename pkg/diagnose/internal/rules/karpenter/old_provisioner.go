@@ -51,7 +51,7 @@ func (c *Cluster) provisionerNamed(name string) *provisioner {
 	return nil
 }
 
-// provisionerKeeps: the Provisioner gives up no node, or only empty ones.
+// provisionerKeeps reports a Provisioner that removes no node, or only empty ones.
 func (n *nodeCase) provisionerKeeps(p *provisioner) (report.Finding, bool) {
 	consolidates := p.Spec.Consolidation != nil && p.Spec.Consolidation.Enabled != nil && *p.Spec.Consolidation.Enabled
 	stay := 0
@@ -111,8 +111,7 @@ func (n *nodeCase) doNotEvict() (report.Finding, bool) {
 	return f, true
 }
 
-// ofProvisioner speaks of a node of such a Karpenter: what its pods, its Provisioner and
-// Karpenter's events tell.
+// ofProvisioner explains a node of a Karpenter before 0.32 from its pods, its Provisioner and Karpenter's events.
 func ofProvisioner(n *nodeCase) []report.Finding {
 	if !n.Unmanaged() {
 		return nil
@@ -128,7 +127,7 @@ func ofProvisioner(n *nodeCase) []report.Finding {
 		return []report.Finding{f}
 	}
 	if n.PDBsErr == nil && len(n.Plan().Held) > 0 {
-		return nil // a budget keeps it, which is told as such
+		return nil // a PodDisruptionBudget blocks it, which has its own finding
 	}
 	made := report.Evidence{Source: "api:nodes/" + n.State.Name(), Field: "metadata.labels[" + scaledown.ProvisionerLabel + "]", Value: check.Cut(name, 100), Means: "launched by a Karpenter version that predates NodePools"}
 	if p := n.provisionerNamed(name); p != nil {

@@ -19,7 +19,8 @@ func init() { nodeRule(repairQueued, report.RepairQueued) }
 // node (Karpenter 1.15, pkg/controllers/disruption/repair.go). The policies are
 // the provider's, and the feature gate is off unless set.
 func repairQueued(n *nodeCase) []report.Finding {
-	if !n.Release.Rules.RepairByMethod || n.Release.Rules.NoRepair || !n.State.Managed() || n.State.Node == nil || n.going() || n.State.Rebooting() {
+	repairs := n.Release.Rules.RepairByMethod && !n.Release.Rules.NoRepair
+	if !repairs || !n.inService() || n.State.Rebooting() {
 		return nil
 	}
 	if !strings.HasPrefix(n.State.Node.Spec.ProviderID, "aws://") {
@@ -30,9 +31,9 @@ func repairQueued(n *nodeCase) []report.Finding {
 		return nil
 	}
 	_, proof, known := n.FeatureGate(karpenter.GateNodeRepair)
-	confidence, if_ := report.Likely, ""
+	confidence, condition := report.Likely, ""
 	if !known {
-		confidence, if_ = report.Possible, n.repairUnknown()
+		confidence, condition = report.Possible, n.repairUnknown()
 	}
 	when := "due for repair at " + check.UTC(plan.At)
 	if !plan.At.After(n.At) {
@@ -40,7 +41,7 @@ func repairQueued(n *nodeCase) []report.Finding {
 	}
 	held := n.repairHeld(plan)
 	f := report.NewFinding(report.RepairQueued, confidence, n.Subject(),
-		fmt.Sprintf("%s is unhealthy (%s %s since %s) and %s%s: %s; %s.", n.Title(), plan.Policy.Type, plan.Policy.Status, check.UTC(plan.Since), when, if_, n.repairText(plan), held.text),
+		fmt.Sprintf("%s is unhealthy (%s %s since %s) and %s%s: %s; %s.", n.Title(), plan.Policy.Type, plan.Policy.Status, check.UTC(plan.Since), when, condition, n.repairText(plan), held.text),
 		n.Field(fmt.Sprintf("status.conditions[%s]", plan.Policy.Type), string(plan.Policy.Status), "since "+check.UTC(plan.Since)))
 	if known {
 		f.Because = append(f.Because, proof)
@@ -112,7 +113,7 @@ func (n *nodeCase) repairHeld(plan disruption.RepairPlan) held {
 		}
 	}
 	if limit, at := n.pool.atNodeLimit(); at {
-		if on, _, _ := n.FeatureGate(karpenter.GateTerminateFirstRepair); on && !plan.Reboot && n.pool.makesNodes() {
+		if on, _, _ := n.FeatureGate(karpenter.GateTerminateFirstRepair); on && !plan.Reboot && n.pool.canLaunch() {
 			return held{text: fmt.Sprintf("its NodePool is at its limit of %s, so the node is terminated before its replacement launches", check.Plural(limit, "node"))}
 		} else if !plan.Reboot {
 			return held{text: fmt.Sprintf("but its NodePool is at its limit of %s, so no replacement can be launched", check.Plural(limit, "node")), reason: "NodeLimitReached", headline: "spec.limits.nodes reached",

@@ -41,7 +41,7 @@ func (c ec2NodeClass) pinned() string {
 	release := ""
 	for _, image := range c.Status.AMIs {
 		m := imageRelease.FindStringSubmatch(image.Name)
-		if m == nil || release != "" && m[1] != release {
+		if m == nil || (release != "" && m[1] != release) {
 			return ""
 		}
 		release = m[1]
@@ -54,7 +54,7 @@ func (c ec2NodeClass) pinned() string {
 
 // pinImage applies if only the image drifts. It is an edit for an EC2NodeClass that was read, and advice for any other class.
 func (p churning) pinImage() []report.Remedy {
-	if len(p.Drift) != 1 || !strings.Contains(p.Drift[0], "Image") && p.Drift[0] != "AMIDrift" {
+	if len(p.Drift) != 1 || !isImageDrift(p.Drift[0]) {
 		return nil
 	}
 	ref := p.object.Spec.Template.Spec.NodeClassRef
@@ -85,4 +85,8 @@ func (p churning) pinImage() []report.Remedy {
 		Cautions: facts.ManagerOf(&class.Metadata, nil).Warning("EC2NodeClass "+ref.Name).
 			Warn(report.CautionSideEffect, "Every NodePool of this class gets security updates only when you change the alias."),
 	}, 0)
+}
+
+func isImageDrift(reason string) bool {
+	return strings.Contains(reason, "Image") || reason == "AMIDrift"
 }

@@ -44,7 +44,8 @@ func (p churning) finding() report.Finding {
 	rate := fmt.Sprintf("%s replacements per node and day", number(p.PerDay))
 	window := scaledown.Span(p.Window())
 	confidence, because := report.Likely, p.Removals
-	if p.Recorded && !p.ByExpiry && (p.Source == turnover.FromHistory || p.Reason != turnover.Deleted && p.Reason != turnover.Expired) {
+	reasonInferred := p.Source != turnover.FromHistory && (p.Reason == turnover.Deleted || p.Reason == turnover.Expired)
+	if p.Recorded && !p.ByExpiry && !reasonInferred {
 		confidence = report.Proven
 	}
 	if p.Source == turnover.FromHistory {

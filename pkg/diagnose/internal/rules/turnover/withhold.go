@@ -23,7 +23,7 @@ func (p churning) withhold(findings []report.Finding) []report.Finding {
 			continue
 		}
 		findings[i].ShortFix = "lower turnover first"
-		if len(f.Remedies) > 0 && f.Code.Has(report.Liftable) || slices.ContainsFunc(f.Remedies, changes) {
+		if liftsBlocker := len(f.Remedies) > 0 && f.Code.Has(report.Liftable); liftsBlocker || slices.ContainsFunc(f.Remedies, changes) {
 			findings[i].Remedies = []report.Remedy{{Summary: "The fix is withheld, because it adds evictions. Lower the NodePool's turnover first."}}
 		}
 	}
@@ -36,7 +36,7 @@ func (p churning) addsEvictions(f report.Finding) bool {
 	}
 	// A drain that has begun must be able to finish.
 	if n := p.cluster.NodeNamed(f.Subject.Name); n != nil && f.Subject.Kind == "Node" && f.Code.Has(report.BlocksEviction) {
-		if n.State.MarkedForDeletion() || n.State.Node != nil && n.State.Node.Spec.Unschedulable {
+		if cordoned := n.State.Node != nil && n.State.Node.Spec.Unschedulable; cordoned || n.State.MarkedForDeletion() {
 			return false
 		}
 	}

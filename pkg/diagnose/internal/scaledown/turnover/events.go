@@ -11,17 +11,17 @@ import (
 )
 
 const (
-	// eventsLast is how long the API server keeps events by default.
-	eventsLast = time.Hour
+	// eventTTL is how long the API server keeps events by default.
+	eventTTL = time.Hour
 	// Soon is how long after a removal a launch counts as its successor.
-	Soon       = 10 * time.Minute
-	mostQuoted = 3
+	Soon      = 10 * time.Minute
+	maxQuoted = 3
 )
 
 // countEvents counts what the events and the NodeClaims show. Many removals alone are not high turnover: a rollout and a scale-down
 // have them too. They must recur.
 func (p *Pool) countEvents(lives []*life, at time.Time) {
-	from := at.Add(-eventsLast)
+	from := at.Add(-eventTTL)
 	var removals, launches []*life
 	for _, l := range lives {
 		if l.event != nil && l.node == nil && l.removed.Before(from) { // this API server keeps events for longer
@@ -94,7 +94,8 @@ func peak(lives []*life, from time.Time, recorded bool) int {
 		if l.node != nil && l.removed.IsZero() {
 			size++
 		}
-		if !recorded || l.stockout || l.node == nil && l.removed.IsZero() {
+		vanished := l.node == nil && l.removed.IsZero()
+		if !recorded || l.stockout || vanished {
 			continue
 		}
 		if !l.launched.Before(from) {
@@ -153,7 +154,8 @@ func findLoops(reason report.Reason, removals, launches []*life) loops {
 			launches = launches[1:]
 		}
 		// Nodes that are removed together are one round.
-		followed := relaunches && l.removed.After(lastLaunch) && len(launches) > 0 && launches[0].launched.Sub(l.removed) <= Soon
+		launchedSoon := len(launches) > 0 && launches[0].launched.Sub(l.removed) <= Soon
+		followed := relaunches && l.removed.After(lastLaunch) && launchedSoon
 		if followed {
 			lastLaunch = launches[0].launched
 			out.relaunched, out.absent = out.relaunched+1, out.absent+lastLaunch.Sub(l.removed)
@@ -165,6 +167,6 @@ func findLoops(reason report.Reason, removals, launches []*life) loops {
 			out.quoted = append(out.quoted, facts.EventEvidence(*l.event, "NodeClaim "+l.name))
 		}
 	}
-	out.quoted = out.quoted[max(0, len(out.quoted)-mostQuoted):]
+	out.quoted = out.quoted[max(0, len(out.quoted)-maxQuoted):]
 	return out
 }

@@ -125,7 +125,8 @@ func poolOf(e Eviction, runsIn []string, removals []*life) string {
 		if slices.Contains(runsIn, l.pool) {
 			nearest = &own
 		}
-		same := e.Reason == "" || e.Reason == l.reason || e.Reason == Deleted && Forceful(l.reason)
+		bothForceful := e.Reason == Deleted && Forceful(l.reason)
+		same := e.Reason == "" || e.Reason == l.reason || bothForceful
 		if same && (*nearest == nil || l.removed.Sub(e.At).Abs() < (*nearest).removed.Sub(e.At).Abs()) {
 			*nearest = l
 		}

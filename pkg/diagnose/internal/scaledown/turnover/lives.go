@@ -53,7 +53,8 @@ func (l *life) note(e *corev1.Event) {
 		}
 	}
 	remove := func(reason report.Reason) {
-		if l.event == nil || l.reason == "" && (reason != "" || at.Before(l.removed)) {
+		refines := l.reason == "" && (reason != "" || at.Before(l.removed))
+		if l.event == nil || refines {
 			l.removed, l.reason, l.event = at, reason, e
 		}
 	}
@@ -80,7 +81,7 @@ func (l *life) note(e *corev1.Event) {
 	}
 }
 
-// exists takes over what the NodeClaim itself records.
+// exists adds what the NodeClaim itself records.
 func (l *life) exists(n *disruption.Node, at time.Time) {
 	claim := n.NodeClaim
 	l.node, l.launched = n, claim.CreationTimestamp.Time
@@ -109,19 +110,19 @@ func (l *life) forcefulReason(pool *karpenter.NodePool) report.Reason {
 	case aged, l.launched.IsZero() && disruption.ExpiresSoon(spec):
 		return Expired
 	case l.node != nil && l.node.Node != nil && slices.ContainsFunc(l.node.Node.Status.Conditions, func(c corev1.NodeCondition) bool {
-		return c.Type == corev1.NodeReady && c.Status != corev1.ConditionTrue && l.removed.Sub(c.LastTransitionTime.Time) >= leastToleration
+		return c.Type == corev1.NodeReady && c.Status != corev1.ConditionTrue && l.removed.Sub(c.LastTransitionTime.Time) >= minRepairToleration
 	}):
 		return Unhealthy
 	}
 	return Deleted
 }
 
-// leastToleration is the shortest time for which a provider's node repair tolerates a node that is not ready.
-const leastToleration = 10 * time.Minute
+// minRepairToleration is the shortest time for which a provider's node repair tolerates a node that is not ready.
+const minRepairToleration = 10 * time.Minute
 
 // readLives returns the NodeClaims of all NodePools, by name.
 func readLives(in Input) []*life {
-	// The name of a NodeClaim is that of its NodePool and a suffix, which is all that tells the pool of one that is gone.
+	// The name of a NodeClaim is that of its NodePool and a suffix, which is all that identifies the pool of one that is gone.
 	const suffix, longest = 5, 58
 	pools, lives := map[string]string{}, map[string]*life{}
 	for _, name := range slices.Sorted(maps.Keys(in.Pools)) {

@@ -170,10 +170,12 @@ func compareSubjects(a, b report.Subject) int {
 // have expired too.
 func (p *Pool) judgeExpiry(pool *karpenter.NodePool, at time.Time) {
 	spec := pool.Spec.Template.Spec
-	if !disruption.ExpiresSoon(spec) || len(p.Services) == 0 || pool.CreationTimestamp.IsZero() || at.Sub(pool.CreationTimestamp.Time) < 2*spec.ExpireAfter.Duration {
+	expiredTwice := !pool.CreationTimestamp.IsZero() && at.Sub(pool.CreationTimestamp.Time) >= 2*spec.ExpireAfter.Duration
+	if !disruption.ExpiresSoon(spec) || len(p.Services) == 0 || !expiredTwice {
 		return
 	}
-	if perDay := tenths(float64(day) / float64(spec.ExpireAfter.Duration)); !p.High || p.Reason == Expired || p.Reason == Deleted || perDay > p.PerDay {
+	otherCause := p.High && p.Reason != Expired && p.Reason != Deleted
+	if perDay := tenths(float64(day) / float64(spec.ExpireAfter.Duration)); !otherCause || perDay > p.PerDay {
 		p.High, p.ByExpiry, p.Reason, p.PerDay, p.Threshold = true, true, Expired, perDay, threshold
 	}
 }
