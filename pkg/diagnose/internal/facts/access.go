@@ -43,8 +43,9 @@ func (a Access) Allowed(verb string, o objectref.Object, subresource string) Ans
 		return slices.ContainsFunc(list, func(item string) bool { return item == "*" || slices.Contains(wanted, item) })
 	}
 	for _, rule := range a[i].Status.ResourceRules {
-		named := len(rule.ResourceNames) == 0 || verb != "create" && covers(rule.ResourceNames, o.Name)
-		if named && covers(rule.Verbs, verb) && covers(rule.APIGroups, target.Group) && covers(rule.Resources, resources...) {
+		forObject := len(rule.ResourceNames) == 0 || (verb != "create" && covers(rule.ResourceNames, o.Name))
+		forResource := covers(rule.APIGroups, target.Group) && covers(rule.Resources, resources...)
+		if forObject && forResource && covers(rule.Verbs, verb) {
 			return Yes
 		}
 	}

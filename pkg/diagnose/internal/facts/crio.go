@@ -34,7 +34,8 @@ func (c *Pod) SetByCRIO(file string) bool {
 		return c.Partitioned()
 	case "cpu.max":
 		quota := c.Object.Annotations["cpu-quota.crio.io"]
-		return c.Partitioned() || (quota == "disable" || quota == "true") && c.onCRIO() || slices.ContainsFunc(ContainerNames(c.Object), c.HasSharedCPUs)
+		quotaDisabled := (quota == "disable" || quota == "true") && c.onCRIO()
+		return c.Partitioned() || quotaDisabled || slices.ContainsFunc(ContainerNames(c.Object), c.HasSharedCPUs)
 	}
 	return false
 }

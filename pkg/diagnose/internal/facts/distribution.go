@@ -43,8 +43,7 @@ func (n *Node) RuntimeUnit() string {
 	return "containerd"
 }
 
-// KubeletSettings is where the settings of a node's kubelet are written, and its arguments: a
-// file that a distribution writes itself is gone with the next start.
+// KubeletSettings returns where to edit the kubelet's configuration and its flags. Some distributions regenerate the file at each start.
 func (n *Node) KubeletSettings() (settings, arguments string) {
 	settings, arguments = "/var/lib/kubelet/config.yaml", "/var/lib/kubelet/kubeadm-flags.env"
 	if n.Described() == nil {
@@ -89,8 +88,7 @@ func (n *Node) IsOpenShift() bool { return n.Platform().Name == platform.OpenShi
 
 func (n *Node) IsTalos() bool { return n.Platform().Login == platform.TalosAPI }
 
-// KubeletUnit is the systemd unit that runs the kubelet: distributions that have all in
-// one program call it otherwise, and a server's not as an agent's.
+// KubeletUnit is the systemd unit that runs the kubelet. Single-binary distributions have other names, which differ for servers and agents.
 func (n *Node) KubeletUnit() string {
 	if n.Described() == nil {
 		return "kubelet"
@@ -119,29 +117,29 @@ func (n *Node) KubeletUnit() string {
 	return "kubelet"
 }
 
-// standIns are nodes of which only the unit that has their kubelet is known, by its log.
-var standIns = map[string]*corev1.Node{
-	"k3s": standIn("+k3s1", "node-role.kubernetes.io/control-plane"), "k3s-agent": standIn("+k3s1", ""),
-	"rke2-server": standIn("+rke2r1", "node-role.kubernetes.io/control-plane"), "rke2-agent": standIn("+rke2r1", ""),
-	"k0scontroller": standIn("+k0s.0", "node-role.kubernetes.io/control-plane"), "k0sworker": standIn("+k0s.0", ""),
-	"snap.microk8s.daemon-kubelite": standIn("v1.21.0", "microk8s.io/cluster"), "snap.microk8s.daemon-kubelet": standIn("v1.20.0", "microk8s.io/cluster"),
+// placeholderNodes are placeholder Nodes by systemd unit, for inputs that have only a kubelet log.
+var placeholderNodes = map[string]*corev1.Node{
+	"k3s": placeholderNode("+k3s1", "node-role.kubernetes.io/control-plane"), "k3s-agent": placeholderNode("+k3s1", ""),
+	"rke2-server": placeholderNode("+rke2r1", "node-role.kubernetes.io/control-plane"), "rke2-agent": placeholderNode("+rke2r1", ""),
+	"k0scontroller": placeholderNode("+k0s.0", "node-role.kubernetes.io/control-plane"), "k0sworker": placeholderNode("+k0s.0", ""),
+	"snap.microk8s.daemon-kubelite": placeholderNode("v1.21.0", "microk8s.io/cluster"), "snap.microk8s.daemon-kubelet": placeholderNode("v1.20.0", "microk8s.io/cluster"),
 }
 
-func standIn(version, label string) *corev1.Node {
+func placeholderNode(version, label string) *corev1.Node {
 	o := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{label: "true"}}}
 	o.Status.NodeInfo.KubeletVersion = version
 	return o
 }
 
-// Described is what tells the node's distribution: its object, or what its kubelet's log tells of it; nil for nothing.
+// Described returns the Node that identifies the distribution: the real one, a placeholder derived from the kubelet log, or nil.
 func (n *Node) Described() *corev1.Node {
 	if n.Object != nil {
 		return n.Object
 	}
-	return standIns[n.Unit]
+	return placeholderNodes[n.Unit]
 }
 
-// IsK3s knows the versions of k3s, which before 1.17 were written like v1.16.3-k3s.2.
+// IsK3s recognizes a k3s version, including the form v1.16.3-k3s.2 used before 1.17.
 func IsK3s(version string) bool {
 	return strings.Contains(version, "+k3s") || strings.Contains(version, "-k3s.")
 }

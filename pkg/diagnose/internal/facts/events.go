@@ -24,7 +24,9 @@ func (c *Pod) PodEvents(reasons ...string) []corev1.Event {
 	}
 	return c.EventsOf(func(e *corev1.Event) bool {
 		o := e.InvolvedObject
-		return o.Kind == "Pod" && o.Namespace == c.Object.Namespace && o.Name == c.Object.Name && (o.UID == "" || o.UID == c.Object.UID || string(o.UID) == c.UID)
+		sameName := o.Kind == "Pod" && o.Namespace == c.Object.Namespace && o.Name == c.Object.Name
+		sameUID := o.UID == "" || o.UID == c.Object.UID || string(o.UID) == c.UID
+		return sameName && sameUID
 	}, reasons...)
 }
 
@@ -40,8 +42,7 @@ func (n *Node) EventsOf(match func(*corev1.Event) bool, reasons ...string) []cor
 	return out
 }
 
-// LastSeen is when an event last happened. Of a series that is lastObservedTime, "time of the last
-// occurrence observed", also where lastTimestamp, the time at which one was recorded, is later.
+// LastSeen is when an event last occurred. For a series that is lastObservedTime, even if lastTimestamp is later.
 func LastSeen(e corev1.Event) time.Time {
 	switch {
 	case e.Series != nil && !e.Series.LastObservedTime.IsZero():
@@ -73,7 +74,7 @@ func EventEvidence(e corev1.Event, means string) report.Evidence {
 	return report.Evidence{Source: "api:events/" + e.Namespace + "/" + e.Name, Field: e.Reason, Value: check.Clip(e.Message), Means: means, At: metav1.NewTime(LastSeen(e))}
 }
 
-// EventContainer is the container an event speaks of ("spec.containers{app}").
+// EventContainer returns the container in an event's fieldPath ("spec.containers{app}").
 func EventContainer(e corev1.Event) string {
 	_, rest, ok := strings.Cut(e.InvolvedObject.FieldPath, "{")
 	if !ok {
@@ -87,7 +88,7 @@ func (n *Node) IsNodeEvent(e *corev1.Event) bool {
 	return e.InvolvedObject.Kind == "Node" && e.InvolvedObject.Name == n.Name
 }
 
-// Replayed says whether an event SystemOOM came with a start of the kubelet, which tells of all kills that the kernel's log still has.
+// Replayed reports whether a SystemOOM event coincides with a kubelet start, which reports every kill still in the kernel log again.
 func (n *Node) Replayed(oom corev1.Event) bool {
 	return oom.Reason == "SystemOOM" && slices.ContainsFunc(n.EventsOf(n.IsNodeEvent, "Starting"), func(e corev1.Event) bool {
 		since := LastSeen(oom).Sub(LastSeen(e))

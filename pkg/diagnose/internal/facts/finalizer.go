@@ -2,7 +2,7 @@ package facts
 
 import "regexp"
 
-// finalizerOwners are who takes a finalizer off pods and nodes.
+// finalizerOwners are the controllers that remove well-known finalizers from pods and nodes.
 var finalizerOwners = []struct {
 	name *regexp.Regexp
 	who  string
@@ -22,7 +22,7 @@ var finalizerOwners = []struct {
 	{regexp.MustCompile(`\.k8s\.aws|vpc\.amazonaws\.com`), "a controller of AWS"},
 }
 
-// FinalizerOwner is who takes a finalizer off, "" where that is not known.
+// FinalizerOwner returns the controller that removes a finalizer, "" if it is unknown.
 func FinalizerOwner(finalizer string) string {
 	for _, o := range finalizerOwners {
 		if o.name.MatchString(finalizer) {

@@ -12,7 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// NotFoundError says that the snapshot has no such object, and what it has.
+// NotFoundError reports an object that is not in the snapshot, with the names that are.
 type NotFoundError struct {
 	What, Name, In string
 	Known          []string
@@ -40,8 +40,7 @@ func (e *NotFoundError) Error() string {
 	return msg
 }
 
-// nearest are those of the known that are most like a name; a namespace before
-// them does not count.
+// nearest returns the known names most similar to name, ignoring a namespace prefix.
 func nearest(known []string, name string) []string {
 	full := map[string]string{}
 	var names []string

@@ -12,8 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 )
 
-// Fit is a node with its pods, as the scheduler or the kubelet sees it. [Filter] says whether it takes another pod.
-// Amounts are in their unit: thousandths for CPU.
+// Fit is a node with its pods, as the scheduler or the kubelet sees it. [Filter] checks whether another pod fits. CPU is in millicores.
 type Fit struct {
 	Node *corev1.Node
 	Pods []*corev1.Pod
@@ -57,7 +56,7 @@ func (f Fit) Emptied() Fit {
 // IsDaemon reports whether a pod belongs to its node: a static pod, or one of a DaemonSet.
 func IsDaemon(pod *corev1.Pod) bool {
 	owner := metav1.GetControllerOfNoCopy(pod)
-	return IsStatic(pod) || owner != nil && owner.Kind == "DaemonSet"
+	return IsStatic(pod) || (owner != nil && owner.Kind == "DaemonSet")
 }
 
 func (f Fit) with(pods []*corev1.Pod) Fit {
@@ -116,7 +115,8 @@ func (f Fit) demands(pod *corev1.Pod) []Insufficient {
 	for _, name := range append(first, others...) {
 		// The kubelet ignores an extended resource that its node does not advertise. The scheduler finds none of it there.
 		_, advertised := f.Node.Status.Allocatable[name]
-		if !advertised && IsDevice(name) && (f.profile == kubeletProfile || slices.Contains(f.external, name)) {
+		ignoredIfAbsent := f.profile == kubeletProfile || slices.Contains(f.external, name)
+		if !advertised && IsDevice(name) && ignoredIfAbsent {
 			continue
 		}
 		if need := check.CountedAmount(name, wanted[name]); need > 0 {

@@ -12,7 +12,7 @@ func PortConflict(pod *corev1.Pod, others []*corev1.Pod) (string, *corev1.Pod) {
 	for _, want := range hostPorts(pod) {
 		for _, p := range others {
 			for _, has := range hostPorts(p) {
-				if want.port == has.port && want.protocol == has.protocol && (want.ip == has.ip || want.ip == anyIP || has.ip == anyIP) {
+				if want.conflictsWith(has) {
 					return fmt.Sprintf("%s %s:%d", want.protocol, want.ip, want.port), p
 				}
 			}
@@ -56,4 +56,9 @@ func hostPorts(pod *corev1.Pod) []hostPort {
 		}
 	}
 	return out
+}
+
+func (p hostPort) conflictsWith(other hostPort) bool {
+	overlappingIPs := p.ip == other.ip || p.ip == anyIP || other.ip == anyIP
+	return p.port == other.port && p.protocol == other.protocol && overlappingIPs
 }

@@ -58,7 +58,7 @@ func (h *HPA) Target(container string, r corev1.ResourceName) (share float64, wa
 		return share, false
 	}
 	for _, t := range UtilizationTargets(h.HorizontalPodAutoscaler) {
-		if t.Resource == r && t.Percent > 0 && (t.container == "" || t.container == container) {
+		if t.Resource == r && t.Percent > 0 && t.covers(container) {
 			share, watched = min(share, float64(t.Percent)/100), true
 		}
 	}
@@ -96,8 +96,8 @@ type Forecast struct {
 	NoRequest corev1.ResourceName
 }
 
-// mostRounds bounds the iteration, which ends after two rounds unless rounding makes it alternate.
-const mostRounds = 20
+// maxHPARounds bounds the iteration, which ends after two rounds unless rounding makes it alternate.
+const maxHPARounds = 20
 
 // Settle follows the controller (pkg/controller/podautoscaler/replica_calculator.go) from a number of replicas with the pod's requests.
 // CPU usage is taken to spread over the replicas. Memory is not: above its target, the HPA goes to maxReplicas. Metrics that do not depend
@@ -111,10 +111,12 @@ func (h *HPA) Settle(pod *corev1.Pod, from int, load Load) Forecast {
 	if least == most {
 		return out
 	}
-	for range mostRounds {
+	for range maxHPARounds {
 		next := h.round(pod, out.Replicas, load)
 		next.Replicas = min(max(next.Replicas, least), most)
-		if next.Unknown || next.Replicas > out.Replicas && disabled(h.rules(true)) || next.Replicas < out.Replicas && disabled(h.rules(false)) {
+		scaleUpDisabled := next.Replicas > out.Replicas && disabled(h.rules(true))
+		scaleDownDisabled := next.Replicas < out.Replicas && disabled(h.rules(false))
+		if next.Unknown || scaleUpDisabled || scaleDownDisabled {
 			next.Replicas = out.Replicas
 		}
 		settled := next.Replicas == out.Replicas

@@ -53,7 +53,7 @@ func (t utilizationTarget) request(pod *corev1.Pod) int64 {
 	if request == 0 || t.container != "" {
 		request = 0
 		for _, k := range ContainersOf(pod) {
-			if k.Init && !k.Sidecar || t.container != "" && k.Name != t.container {
+			if k.RunsToCompletion() || !t.covers(k.Name) {
 				continue
 			}
 			q, set := k.Resources.Requests[t.Resource]
@@ -64,4 +64,9 @@ func (t utilizationTarget) request(pod *corev1.Pod) int64 {
 		}
 	}
 	return request
+}
+
+// covers reports whether a container's usage counts toward the target.
+func (t utilizationTarget) covers(container string) bool {
+	return t.container == "" || t.container == container
 }

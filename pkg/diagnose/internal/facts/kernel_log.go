@@ -14,7 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-const kernelLogTells = "which limit an OOM kill hit, when, and what used the memory"
+const kernelLogPurpose = "which limit an OOM kill hit, when, and what used the memory"
 
 func (n *Node) readKernelLog() (kernlog.Log, error) {
 	log, err := n.parseLog("kernel.log")
@@ -26,8 +26,8 @@ func (n *Node) readKernelLog() (kernlog.Log, error) {
 		n.noteKernelLogGap(path, err)
 		return kernlog.Log{}, err
 	}
-	if doubts := logDoubts(log); len(doubts) > 0 {
-		n.Gaps.AddText(path, strings.Join(doubts, "; "), kernelLogTells, "the whole output of dmesg, or of journalctl -k -o short-iso-precise")
+	if doubts := logLimitations(log); len(doubts) > 0 {
+		n.Gaps.AddText(path, strings.Join(doubts, "; "), kernelLogPurpose, "the whole output of dmesg, or of journalctl -k -o short-iso-precise")
 	}
 	if log.ClockJumped {
 		n.Gaps.AddText(path, clockJump(log), "when the kills happened that have no date", "nothing: the node was suspended or paused, or its time was set")
@@ -35,7 +35,7 @@ func (n *Node) readKernelLog() (kernlog.Log, error) {
 	return log, nil
 }
 
-// uninformative says why a log that reports nothing does not show that nothing happened.
+// uninformative returns why a log without OOM kills does not prove that there were none.
 func uninformative(log kernlog.Log) string {
 	switch {
 	case len(log.Kills)+len(log.NoKillable)+len(log.Notes)+len(log.UserKills)+log.Missed > 0:
@@ -47,7 +47,7 @@ func uninformative(log kernlog.Log) string {
 	return ""
 }
 
-// clockJump says what the containers' times show of the log's clock.
+// clockJump describes a mismatch between the log's clock and the containers' timestamps.
 func clockJump(log kernlog.Log) string {
 	if log.ClockError == 0 {
 		return "it dates a kill outside its container's run, so its dates are not used"
@@ -55,8 +55,8 @@ func clockJump(log kernlog.Log) string {
 	return fmt.Sprintf("its clock is off by %s, so kills are dated by their containers' ends", check.Lasted(log.ClockError.Abs()))
 }
 
-// logDoubts says what a kernel log that was read does not tell.
-func logDoubts(log kernlog.Log) []string {
+// logLimitations lists the limitations of a kernel log that was read.
+func logLimitations(log kernlog.Log) []string {
 	var doubts []string
 	switch {
 	case log.Missed == 1:
@@ -73,7 +73,7 @@ func logDoubts(log kernlog.Log) []string {
 	return doubts
 }
 
-// UserKill is a kill by a program, and the file that has the line.
+// UserKill is a kill by a userspace OOM killer, with the log that recorded it.
 type UserKill struct {
 	kernlog.UserKill
 	File string // kernel.log or kubelet.log
@@ -114,7 +114,7 @@ func (n *Node) noPodKilled() bool {
 	return err == nil && counted && kills == 0
 }
 
-// clock is what places the times of a log.
+// clock converts the kernel log's timestamps to wall time.
 func (n *Node) clock() kernlog.Clock {
 	c := kernlog.Clock{Captured: n.Snap.Manifest().CapturedAt, NoPodKilled: n.noPodKilled()}
 	samples := n.Files.Samples()
@@ -124,7 +124,7 @@ func (n *Node) clock() kernlog.Clock {
 		}
 	}
 	for _, t := range []time.Time{c.Wall, c.Captured} {
-		// In UTC is how tools write a time, whatever the node's zone is.
+		// Tools print these times in UTC, whatever the node's time zone.
 		if _, offset := t.Zone(); offset != 0 && c.Zone == nil {
 			c.Zone = time.FixedZone("", offset)
 		}

@@ -12,9 +12,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/manifest"
 )
 
-// configFiles are the files that kubelets are given with --config, and the folders that they add with
-// --config-dir: of kubeadm, kOps, EKS, GKE, AKS, Bottlerocket, OpenShift, Kubespray, Talos, k0s, k3s and RKE2.
-// A path without an ending is one of a folder's files.
+// configFiles are the --config files and --config-dir directories of kubeadm, kOps, EKS, GKE, AKS, Bottlerocket, OpenShift, Kubespray,
+// Talos, k0s, k3s and RKE2. A path without an extension is a directory.
 var configFiles = []string{
 	KubeletDir + "/config.yaml",
 	KubeletDir + "/kubelet.conf",
@@ -25,14 +24,14 @@ var configFiles = []string{
 	"etc/default/kubeletconfig.json",
 	"etc/kubernetes/kubelet-config.yaml",
 	"etc/kubernetes/kubelet.yaml",
-	"etc/kubernetes/kubelet.conf", // of kubeadm a kubeconfig
+	"etc/kubernetes/kubelet.conf", // a kubeconfig under kubeadm
 	"var/lib/k0s/kubelet-config.yaml",
 	"var/lib/rancher/k3s/agent/etc/kubelet.conf.d",
 	"var/lib/rancher/rke2/agent/etc/kubelet.conf.d",
 }
 
-// KubeletConfig is the kubelet's configuration in JSON: what it serves, else its file on the node, which is named
-// then. Flags of the kubelet can set something else than the file, and it may have been changed since.
+// KubeletConfig returns the configuration as JSON, from /configz or else from a file on the node, whose path it also returns. A file is less
+// reliable: flags override it, and it may have changed since the kubelet started.
 func (n *Node) KubeletConfig() (data []byte, file string, err error) {
 	if data, err = n.Files.File("configz.json"); err == nil {
 		return data, "", nil
@@ -40,9 +39,9 @@ func (n *Node) KubeletConfig() (data []byte, file string, err error) {
 	for _, file := range configFiles {
 		config := map[string]any{}
 		if !n.addConfigFile(config, file) {
-			n.addConfigFolder(config, file)
+			n.addConfigDir(config, file)
 		} else if strings.HasSuffix(file, ".json") {
-			n.addConfigFolder(config, file+".d")
+			n.addConfigDir(config, file+".d")
 		}
 		if len(config) == 0 {
 			continue
@@ -54,7 +53,7 @@ func (n *Node) KubeletConfig() (data []byte, file string, err error) {
 	return nil, "", err
 }
 
-// addConfigFile lays a file's settings over others.
+// addConfigFile merges a file's settings into config.
 func (n *Node) addConfigFile(config map[string]any, file string) bool {
 	data, err := fs.ReadFile(n.FS, file)
 	if err != nil {
@@ -64,12 +63,12 @@ func (n *Node) addConfigFile(config map[string]any, file string) bool {
 	if data, err = manifest.Text(data); err != nil || yaml.Unmarshal(data, &one) != nil || one["kind"] != "KubeletConfiguration" {
 		return false
 	}
-	layOver(config, one)
+	mergePatch(config, one)
 	return true
 }
 
-// addConfigFolder lays the files of a folder over others, in the order of their names (kubelet, mergeKubeletConfigurations).
-func (n *Node) addConfigFolder(config map[string]any, folder string) {
+// addConfigDir merges a drop-in directory into config in lexical order, as the kubelet's mergeKubeletConfigurations does.
+func (n *Node) addConfigDir(config map[string]any, folder string) {
 	entries, err := fs.ReadDir(n.FS, folder)
 	if err != nil {
 		return
@@ -81,8 +80,8 @@ func (n *Node) addConfigFolder(config map[string]any, folder string) {
 	}
 }
 
-// layOver is a JSON merge patch.
-func layOver(config, over map[string]any) {
+// mergePatch applies a JSON merge patch to config.
+func mergePatch(config, over map[string]any) {
 	for key, value := range over {
 		inner, isMap := value.(map[string]any)
 		below, wasMap := config[key].(map[string]any)
@@ -90,7 +89,7 @@ func layOver(config, over map[string]any) {
 		case value == nil:
 			delete(config, key)
 		case isMap && wasMap:
-			layOver(below, inner)
+			mergePatch(below, inner)
 		default:
 			config[key] = value
 		}

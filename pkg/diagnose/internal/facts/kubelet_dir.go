@@ -12,10 +12,10 @@ import (
 // KubeletDir is the kubelet's root directory unless --root-dir names another, as a bundle has it.
 const KubeletDir = "var/lib/kubelet"
 
-// otherKubeletDirs are those of distributions that set one, k0s, MicroK8s and early K3s, for bundles that do not tell the distribution.
+// otherKubeletDirs are the root directories of k0s, MicroK8s and early K3s, tried when the distribution is unknown.
 var otherKubeletDirs = []string{"var/lib/k0s/kubelet", "var/snap/microk8s/common/var/lib/kubelet", "var/lib/rancher/k3s/agent/kubelet"}
 
-// OnNode is where a file of the kubelet's root directory stands on this node; any other path is as it is.
+// OnNode maps a path below the default kubelet root directory to this node's root directory. Other paths are unchanged.
 func (n *Node) OnNode(path string) string {
 	file, ofKubelet := strings.CutPrefix(path, KubeletDir+"/")
 	if !ofKubelet {
@@ -41,9 +41,8 @@ func (n *Node) readLoggedDir() string {
 	return kubeletdir.InLog(log)
 }
 
-// lackState notes why a manager's state was not read. A manager that gives out CPUs or memory always has one: where the file does not
-// exist the kubelet's root directory is another.
-func (n *Node) lackState(path string, err error, used bool, costs string) {
+// noteCheckpointGap records a gap for an unread checkpoint. An active manager always writes one, so a missing file means another --root-dir.
+func (n *Node) noteCheckpointGap(path string, err error, used bool, costs string) {
 	if used && errors.Is(err, fs.ErrNotExist) {
 		n.Gaps.AddFailure(n.FilePath(path), report.FailureNotFound, "the kubelet uses a different root directory (--root-dir), such as /var/lib/k0s/kubelet of k0s", costs,
 			"collect the files of the kubelet's --root-dir")

@@ -6,12 +6,11 @@ import (
 	"k8s.io/apimachinery/pkg/util/version"
 )
 
-// KubeletFault is a known fault of some kubelet versions, by their change logs. It is told only
-// where its signs are there.
+// KubeletFault is a known bug of some kubelet versions, from their changelogs. It is reported only if its symptoms are present.
 type KubeletFault struct {
 	does string
-	// since is the first version that has it. fixed are the first of each minor version that do
-	// not, in their order; later minor versions are sound as well.
+	// since is the first affected version. fixed lists the first fixed patch release of each minor version, in order; later minor versions are
+	// not affected.
 	since string
 	fixed []string
 }
@@ -37,8 +36,7 @@ var (
 	LosesKubepods = KubeletFault{"can delete the kubepods cgroup at startup", "1.25.0", []string{"1.32.0"}}
 )
 
-// Fault says that the node's kubelet is of a version with the fault, and which has it no more;
-// "" where it is not, or no version is known.
+// Fault describes the bug's affected and fixed versions if this kubelet has it, and is "" otherwise or if the version is unknown.
 func (n *Node) Fault(f KubeletFault) string {
 	if n.Object == nil {
 		return ""
@@ -59,13 +57,19 @@ func (n *Node) Fault(f KubeletFault) string {
 	return ""
 }
 
-// NewerThanServer says whether the node's kubelet has a later minor version than the API server,
-// which Kubernetes does not support. Of several API servers one can be older than the one asked.
+// NewerThanServer reports whether the kubelet's minor version is later than the API server's, which the version skew policy forbids. In an
+// HA control plane, another API server may be older than the one that answered.
 func (n *Node) NewerThanServer() bool {
 	if n.Object == nil || n.Snap == nil {
 		return false
 	}
 	kubelet, err := version.ParseGeneric(n.Object.Status.NodeInfo.KubeletVersion)
 	server, errServer := version.ParseGeneric(n.Snap.Manifest().Server)
-	return err == nil && errServer == nil && (kubelet.Major() > server.Major() || kubelet.Major() == server.Major() && kubelet.Minor() > server.Minor())
+	if err != nil || errServer != nil {
+		return false
+	}
+	if kubelet.Major() != server.Major() {
+		return kubelet.Major() > server.Major()
+	}
+	return kubelet.Minor() > server.Minor()
 }

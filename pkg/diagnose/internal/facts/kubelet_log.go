@@ -13,10 +13,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// KlogHead is the head of a line of the kubelet's log, with what the journal has before it: how grave it is, and when it was written.
+// KlogHead matches a klog header, after any journald prefix, and captures the severity and the time.
 var KlogHead = regexp.MustCompile(`^.{0,100}?\b([IWEF])([0-9]{4} [0-9]{2}:[0-9]{2}:[0-9]{2})[0-9.]* +[0-9]+ [\w.-]+:[0-9]+\] `)
 
-// OldestFirst are the last lines of a log, of so many bytes: systems for logs often show the newest first, and so people paste it.
+// OldestFirst yields the newest lines of a log, up to enough bytes, in chronological order. Log viewers often list the newest first.
 func OldestFirst(data []byte, enough int) iter.Seq[string] {
 	const look = 16 << 10 // at either end, for a line that has a time
 	first, last := "", ""
@@ -30,7 +30,8 @@ func OldestFirst(data []byte, enough int) iter.Seq[string] {
 			last = string(m[2])
 		}
 	}
-	if first <= last || strings.HasPrefix(first, "1231") && strings.HasPrefix(last, "0101") {
+	spansNewYear := strings.HasPrefix(first, "1231") && strings.HasPrefix(last, "0101")
+	if first <= last || spansNewYear {
 		return strings.SplitSeq(string(data[max(0, len(data)-enough):]), "\n")
 	}
 	all := strings.Split(string(data[:min(enough, len(data))]), "\n")
@@ -38,9 +39,9 @@ func OldestFirst(data []byte, enough int) iter.Seq[string] {
 	return slices.Values(all)
 }
 
-// readLastOfKubelet gives the lines of the last ten minutes of the kubelet's log, the newest first, and a few thousand at most. A log that
-// ended days before the node was read has none.
-func (n *Node) readLastOfKubelet() []string {
+// readKubeletLogTail returns the last ten minutes of the kubelet log, newest first, up to a few thousand lines. It is empty if the log ended
+// days before the node was read.
+func (n *Node) readKubeletLogTail() []string {
 	const most, lately, stale = 512 << 10, 10 * time.Minute, 48 * time.Hour
 	data, _ := n.Files.File("kubelet.log")
 	var out []string
@@ -50,7 +51,8 @@ func (n *Node) readLastOfKubelet() []string {
 			if end.IsZero() {
 				end = at
 			}
-			if end.Sub(at).Abs() > lately || n.Object != nil && n.At.Sub(at) > stale {
+			outdated := n.Object != nil && n.At.Sub(at) > stale
+			if end.Sub(at).Abs() > lately || outdated {
 				break
 			}
 		}
@@ -77,7 +79,7 @@ func (n *Node) loggedAt(line string) (time.Time, bool) {
 	return at, err == nil
 }
 
-// KubeletSays quotes one of them.
+// KubeletSays quotes a line of the kubelet log as evidence.
 func KubeletSays(line, means string) report.Evidence {
 	return report.Evidence{Source: "kubelet:log", Value: check.Clip(line), Means: means}
 }

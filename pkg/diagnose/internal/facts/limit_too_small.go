@@ -2,10 +2,10 @@ package facts
 
 import "github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
 
-// NeededToStart is below what a runtime and its hooks need: runc takes up to 12Mi, NVIDIA's hook some 30Mi.
+// NeededToStart is the memory limit below which a runtime and its hooks may fail: runc needs up to 12Mi, NVIDIA's hook about 30Mi.
 const NeededToStart = 48 << 20
 
-// KilledAtStart says whether a message has such words. They tell of memory only at a limit below NeededToStart.
+// KilledAtStart reports whether a message matches StartKills. That implies an OOM kill only at a limit below NeededToStart.
 func KilledAtStart(message string) bool {
 	m, ok := StartKills.Match(message)
 	return ok && m.Reason != "InitDied"

@@ -19,7 +19,8 @@ func (n *Node) HighLoad() (report.Figure, report.Evidence, bool) {
 	first, _, _ := strings.Cut(string(text), " ")
 	load, err := strconv.ParseFloat(first, 64)
 	cpus := n.Object.Status.Capacity.Cpu().Value()
+	plausible := err == nil && cpus > 0 && load < 1e9
 	return report.Figure{Name: "load", Text: fmt.Sprintf("%.0f on %s", load, check.Plural(cpus, "CPU"))},
 		n.FileEvidence("proc/loadavg", "1 min", strconv.FormatFloat(load, 'f', 2, 64), "threads that are runnable or wait for disk I/O"),
-		err == nil && cpus > 0 && load > 2*float64(cpus) && load < 1e9
+		plausible && load > 2*float64(cpus)
 }

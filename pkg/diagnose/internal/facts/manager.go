@@ -65,7 +65,7 @@ func ManagerOf(object *metav1.ObjectMeta, pod *corev1.Pod) Manager {
 		m.Owner = WrittenBy(object) // otherwise the tool applies that resource too
 	}
 	if m.Owner != nil {
-		m.editable = all.behind(m.Owner, object.Name)
+		m.editable = all.editableParent(m.Owner, object.Name)
 	}
 	return m
 }
@@ -84,7 +84,7 @@ func (c *Pod) Manager() Manager {
 // Known reports whether something manages the object.
 func (m Manager) Known() bool { return m.Tool != "" || m.Owner != nil }
 
-// Source says where to edit the object, "" if a kubectl command lasts.
+// Source describes where to edit the object, "" if a kubectl command lasts.
 func (m Manager) Source(object string) string {
 	var where string
 	switch {
@@ -184,8 +184,8 @@ func (all markers) first(keys ...string) (value string) {
 	return value
 }
 
-// behind names the object to edit where an owner is immutable or has no resources, and is empty for other owners.
-func (all markers) behind(owner *metav1.OwnerReference, object string) string {
+// editableParent names the object to edit where an owner is immutable or has no resources, and is empty for other owners.
+func (all markers) editableParent(owner *metav1.OwnerReference, object string) string {
 	group, _, _ := strings.Cut(owner.APIVersion, "/")
 	name := check.Cut(owner.Name, 80)
 	switch group + "/" + owner.Kind {
@@ -211,7 +211,8 @@ func (all markers) behind(owner *metav1.OwnerReference, object string) string {
 func (all markers) writtenBy(managers ...string) bool {
 	return slices.ContainsFunc(all, func(m *metav1.ObjectMeta) bool {
 		return slices.ContainsFunc(m.ManagedFields, func(e metav1.ManagedFieldsEntry) bool {
-			return slices.Contains(managers, e.Manager) && e.Subresource == "" && e.FieldsV1 != nil && strings.Contains(e.FieldsV1.String(), `"f:spec"`)
+			wroteSpec := e.Subresource == "" && e.FieldsV1 != nil && strings.Contains(e.FieldsV1.String(), `"f:spec"`)
+			return wroteSpec && slices.Contains(managers, e.Manager)
 		})
 	})
 }
@@ -249,7 +250,7 @@ func (all markers) manager() Manager {
 		return Manager{Tool: prometheusOperator, Operator: true}
 	}
 	for _, o := range operators {
-		if all.is(o.label, o.value) || o.value == "" && all.has(o.label) {
+		if all.is(o.label, o.value) || (o.value == "" && all.has(o.label)) {
 			return Manager{Tool: o.name, Operator: true}
 		}
 	}
@@ -289,8 +290,8 @@ func builtIn(o *metav1.OwnerReference) bool {
 	return !grouped || !strings.Contains(group, ".")
 }
 
-// makers are programs that create pods without an owner.
-var makers = []struct{ label, value, where string }{
+// podCreators are programs that create pods without an owner.
+var podCreators = []struct{ label, value, where string }{
 	{"job.runner.gitlab.com/", "", "the configuration of GitLab Runner"},
 	{"manager.runner.gitlab.com/", "", "the configuration of GitLab Runner"},
 	{"project.runner.gitlab.com/", "", "the configuration of GitLab Runner"},
@@ -300,14 +301,15 @@ var makers = []struct{ label, value, where string }{
 	{"spark-role", "", "the settings of the Spark application"},
 }
 
-// MadeBy says where a program takes its pods from, "" where none is known.
+// MadeBy describes where a program takes its pods from, "" where none is known.
 func MadeBy(pod *corev1.Pod) string {
 	if metav1.GetControllerOfNoCopy(pod) != nil {
 		return ""
 	}
-	for _, m := range makers {
+	for _, m := range podCreators {
 		for key, value := range pod.Labels {
-			if (key == m.label || strings.HasSuffix(m.label, "/") && strings.HasPrefix(key, m.label)) && (m.value == "" || m.value == value) {
+			keyMatches := key == m.label || (strings.HasSuffix(m.label, "/") && strings.HasPrefix(key, m.label))
+			if keyMatches && (m.value == "" || m.value == value) {
 				return m.where
 			}
 		}

@@ -9,29 +9,29 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// networkPlugins are the DaemonSets that bring nodes their pod network.
+// networkPlugins matches the DaemonSets of CNI plugins.
 var networkPlugins = regexp.MustCompile(`^(?:aws-node|calico-node|(?:rke2-)?canal|cilium$|anetd|netd|(?:kube-)?flannel|weave-net|kube-router|antrea-agent|ovnkube-node|ovs-ovn|kube-ovn-cni|sdn$|kindnet|azure-(?:cni|cns)|terway|(?:kube-)?multus|rke2-multus)`)
 
-// IsNetworkPlugin says whether the pod is one that brings its node the pod network.
+// IsNetworkPlugin reports whether a pod belongs to a CNI plugin.
 func IsNetworkPlugin(p *corev1.Pod) bool {
 	owner := metav1.GetControllerOfNoCopy(p)
 	return owner != nil && owner.Kind == "DaemonSet" && networkPlugins.MatchString(owner.Name)
 }
 
-// NetworkPod is the pod of the node's network plugin, one that is in trouble before the others; nil where none is known.
+// NetworkPod returns the node's CNI pod, preferring an unhealthy one, or nil.
 func (n *Node) NetworkPod() (pod *corev1.Pod, trouble string) {
 	pods, _ := n.Snap.PodsOf(n.Name)
 	for i := range pods {
 		if p := &pods[i]; IsNetworkPlugin(p) && Active(p) {
-			if says := PodTrouble(p); pod == nil || trouble == "" && says != "" {
-				pod, trouble = p, says
+			if problem := PodTrouble(p); pod == nil || (trouble == "" && problem != "") {
+				pod, trouble = p, problem
 			}
 		}
 	}
 	return pod, trouble
 }
 
-// PodTrouble says of a pod what its status says is wrong with it, "" for one that is ready.
+// PodTrouble summarizes what is wrong in a pod's status, "" if it is healthy.
 func PodTrouble(p *corev1.Pod) string {
 	for _, s := range slices.Concat(p.Status.InitContainerStatuses, p.Status.ContainerStatuses) {
 		switch w, end := s.State.Waiting, s.State.Terminated; {
@@ -44,7 +44,7 @@ func PodTrouble(p *corev1.Pod) string {
 	if p.Status.Phase == corev1.PodPending {
 		return "has not started yet"
 	}
-	// The condition Ready tells nothing: the control plane takes it from all pods of a node that is not ready.
+	// The Ready condition is of no use: the node controller clears it on every pod of a NotReady node.
 	if i := slices.IndexFunc(p.Status.ContainerStatuses, func(s corev1.ContainerStatus) bool { return !s.Ready }); i >= 0 {
 		return fmt.Sprintf("is running, but its container %s is not ready", p.Status.ContainerStatuses[i].Name)
 	}

@@ -40,19 +40,19 @@ type Node struct {
 	Gaps    *gap.Log
 
 	Object *corev1.Node // nil: not in the snapshot
-	// Unit is the systemd unit that has the kubelet, where only its log tells it.
+	// Unit is the kubelet's systemd unit, if only its log identifies it.
 	Unit string
 	Pods []corev1.Pod // those assigned to the node
-	// PodsErr says why they may not be all.
+	// PodsErr is set if Pods may be incomplete.
 	PodsErr error
 	Events  []corev1.Event
 
 	Rules      alloc.Rules // of the kubelet's version, or the nearest known
 	RulesKnown bool        // false: the version is not known
 	RulesExact bool        // false: outside the versions with rules of their own
-	// Supposed are the settings that are not the node's but of a question.
+	// Supposed are hypothetical settings from whatif, which the node does not have.
 	Supposed Settings
-	// SupposedVersion is the kubelet's where a question supposes another than the node's.
+	// SupposedVersion is a hypothetical kubelet version from whatif.
 	SupposedVersion string
 
 	First, Last *snapshot.Sample // nil unless there are two
@@ -62,7 +62,7 @@ type Node struct {
 
 	Mode cgroup.Mode
 	Tree cgroup.Tree
-	// TreeErr says why there is no tree.
+	// TreeErr describes why there is no tree.
 	TreeErr error
 
 	Config    kubeletconfig.Config
@@ -100,7 +100,7 @@ func NewNode(s *snapshot.Snapshot, name string, at time.Time) *Node {
 	n.Files = s.Node(name)
 	n.FS = n.Files.Files()
 	n.loggedDir = sync.OnceValue(n.readLoggedDir)
-	n.LastOfKubelet = sync.OnceValue(n.readLastOfKubelet)
+	n.LastOfKubelet = sync.OnceValue(n.readKubeletLogTail)
 	n.readObjects()
 	n.readSamples()
 	n.readTree()
@@ -120,9 +120,7 @@ func NewNode(s *snapshot.Snapshot, name string, at time.Time) *Node {
 	return n
 }
 
-// Supposing is the node as if its kubelet had another configuration. What was read
-// of the node is shared, for no setting changes it; the machine's topology is judged
-// by the configuration, and so made anew.
+// Supposing returns the node with another kubelet configuration. It shares what was read, except the topology, which depends on it.
 func (n *Node) Supposing(set Settings, config kubeletconfig.Config) *Node {
 	supposed := *n
 	supposed.memo = nil
@@ -170,7 +168,7 @@ func (n *Node) readSamples() {
 	wall := last.Time.Sub(first.Time)
 	if first.Uptime > 0 && last.Uptime > 0 {
 		up := last.Uptime - first.Uptime
-		// The clock may be set between the samples, by little.
+		// Allow for a small clock adjustment between the samples.
 		if first.HasTime && last.HasTime && (up-wall).Abs() > max(2*time.Second, up/5) {
 			n.Gaps.AddText(fmt.Sprintf("nodes/%s/samples/*/at.json", n.Name), fmt.Sprintf("the samples are %s apart by the clock and %s by uptime", wall, up), "rates cannot be computed from the counters", "two new samples")
 			return
@@ -226,7 +224,7 @@ var errNoTree = errors.New("the directory is not a cgroup hierarchy")
 func (n *Node) readCPUState() (checkpoint.CPUState, error) {
 	data, err := fs.ReadFile(n.FS, n.OnNode(CPUStatePath))
 	if err != nil {
-		n.lackState(CPUStatePath, err, n.ConfigErr == nil && n.Config.CPUManagerPolicy == "static", "which containers have which exclusive CPUs")
+		n.noteCheckpointGap(CPUStatePath, err, n.ConfigErr == nil && n.Config.CPUManagerPolicy == "static", "which containers have which exclusive CPUs")
 		return checkpoint.CPUState{}, notReadError{err}
 	}
 	state, err := checkpoint.ReadCPU(data)
@@ -234,7 +232,7 @@ func (n *Node) readCPUState() (checkpoint.CPUState, error) {
 	return state, err
 }
 
-// nameContainers finds the pods of containers that a kubelet before 1.18 booked by their IDs.
+// nameContainers resolves the container IDs by which kubelets before 1.18 keyed their checkpoint.
 func (n *Node) nameContainers(state *checkpoint.CPUState) {
 	if len(state.ContainerIDs) == 0 {
 		return
@@ -259,7 +257,7 @@ func (n *Node) nameContainers(state *checkpoint.CPUState) {
 			}
 		}
 	}
-	if len(state.Entries) > 0 { // the others are of pods that are not listed, and booked all the same
+	if len(state.Entries) > 0 { // the rest belong to unlisted pods, and remain allocated
 		for id, set := range left {
 			state.Entries[id] = map[string]cpuset.Set{id: set}
 		}
@@ -268,8 +266,7 @@ func (n *Node) nameContainers(state *checkpoint.CPUState) {
 	state.ContainerIDs = left
 }
 
-// notReadError is a file that this side could not read: nothing follows from it
-// for the kubelet, which reads its own.
+// notReadError means that the plugin could not read a file. It does not imply that the kubelet cannot.
 type notReadError struct{ error }
 
 func (e notReadError) Unwrap() error { return e.error }
@@ -278,7 +275,7 @@ func (n *Node) readMemoryState() (checkpoint.MemoryState, error) {
 	data, err := fs.ReadFile(n.FS, n.OnNode(MemoryStatePath))
 	if err != nil {
 		if n.ConfigErr != nil || n.Config.MemoryManagerPolicy == "Static" {
-			n.lackState(MemoryStatePath, err, n.ConfigErr == nil, "which containers have memory on which NUMA node")
+			n.noteCheckpointGap(MemoryStatePath, err, n.ConfigErr == nil, "which containers have memory on which NUMA node")
 		}
 		return checkpoint.MemoryState{}, notReadError{err}
 	}

@@ -20,7 +20,7 @@ func (n *Node) readCadvisor() (map[string]kubeletstats.Counters, error) {
 	}
 	groups, err := kubeletstats.ReadPaths(string(data))
 	if len(groups) > 0 {
-		err = nil // what is broken in it is of others
+		err = nil // the malformed lines belong to other metrics
 	}
 	return groups, err
 }
@@ -37,10 +37,11 @@ func (n *Node) readStats() (kubeletstats.Summary, error) {
 	return s, err
 }
 
-// OneLine is a file of the node of one short line, without the newline.
+// OneLine reads a node file that consists of one short line, without the newline.
 func (n *Node) OneLine(path string) (string, bool) {
 	data, err := fs.ReadFile(n.FS, path)
 	text := strings.TrimRight(string(data), "\n")
-	const most = 200
-	return text, err == nil && text != "" && len(text) <= most && !strings.Contains(text, "\n")
+	const maxBytes = 200
+	oneShortLine := text != "" && len(text) <= maxBytes && !strings.Contains(text, "\n")
+	return text, err == nil && oneShortLine
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// FilePath is where a file of the node stands in the bundle.
+// FilePath is the path of a node file in the bundle.
 func (n *Node) FilePath(path string) string {
 	return "nodes/" + n.Name + "/root/" + strings.TrimPrefix(n.OnNode(path), "/")
 }
@@ -49,7 +49,7 @@ func (n *Node) APIEvidence(field, value, means string) report.Evidence {
 
 func (n *Node) Subject() report.Subject { return report.Subject{Kind: "Node", Name: n.Name} }
 
-// Versions names what decided the answer.
+// Versions are the component versions that the answer depends on.
 func (n *Node) Versions() report.Versions {
 	v := report.Versions{Replay: fmt.Sprintf("kubelet 1.%d rules", n.Rules.Minor)}
 	if n.Object != nil {

@@ -41,13 +41,13 @@ func (n *Node) noteKernelLogGap(file string, err error) {
 	rootless := n.Object != nil && ptr.Deref(n.Object.Status.NodeInfo.RunningInUserNamespace, false)
 	switch reason := snapshot.Reason(err); {
 	case !n.debugPodRan(), reason == snapshot.ReasonTimeout:
-		n.Gaps.AddError(file, err, kernelLogTells, "the debug pod")
+		n.Gaps.AddError(file, err, kernelLogPurpose, "the debug pod")
 	case rootless && reason == snapshot.ReasonForbidden:
-		n.Gaps.AddFailure(file, report.FailureUnreadable, "no pod can read it on a node in a user namespace", kernelLogTells, "dmesg on the node's host")
+		n.Gaps.AddFailure(file, report.FailureUnreadable, "no pod can read it on a node in a user namespace", kernelLogPurpose, "dmesg on the node's host")
 	case reason == snapshot.ReasonUnreadable:
-		n.Gaps.AddError(file, err, kernelLogTells, "dmesg on the node")
+		n.Gaps.AddError(file, err, kernelLogPurpose, "dmesg on the node")
 	default:
-		n.Gaps.AddError(file, err, kernelLogTells, "the debug pod with --privileged")
+		n.Gaps.AddError(file, err, kernelLogPurpose, "the debug pod with --privileged")
 	}
 }
 

@@ -9,8 +9,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Ready is the node's condition of that name. known is false without a node
-// object or without the condition.
+// Ready returns the node's Ready condition. known is false without a Node or without the condition.
 func (n *Node) Ready() (cond corev1.NodeCondition, up, known bool) {
 	if n.Object == nil {
 		return cond, false, false
@@ -23,8 +22,7 @@ func (n *Node) Ready() (cond corev1.NodeCondition, up, known bool) {
 	return cond, false, false
 }
 
-// ReadyEvidence quotes the node's condition, if there is one. Of supposed settings
-// it tells nothing.
+// ReadyEvidence quotes the Ready condition, if there is one. It is empty under hypothetical settings.
 func (n *Node) ReadyEvidence() []report.Evidence {
 	cond, up, known := n.Ready()
 	if !known || len(n.Supposed) > 0 {
@@ -37,4 +35,18 @@ func (n *Node) ReadyEvidence() []report.Evidence {
 	e := n.APIEvidence("status.conditions[Ready]", strings.TrimSuffix(fmt.Sprintf("%s, %s", cond.Status, cond.Reason), ", "), means)
 	e.At = cond.LastTransitionTime
 	return []report.Evidence{e}
+}
+
+// InService reports whether the node is Ready, is not being deleted, and has its real configuration rather than a hypothetical one.
+func (n *Node) InService() bool {
+	if _, up, known := n.Ready(); !known || !up {
+		return false
+	}
+	return len(n.Supposed) == 0 && n.Object.DeletionTimestamp == nil
+}
+
+// NotReady reports whether the node has a Ready condition that is not True.
+func (n *Node) NotReady() bool {
+	_, up, known := n.Ready()
+	return known && !up
 }

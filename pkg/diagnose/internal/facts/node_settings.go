@@ -13,14 +13,13 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 )
 
-// Gate says whether a kubelet feature gate is on; an unknown gate is off.
+// Gate reports whether a kubelet feature gate is on; an unknown gate is off.
 func (n *Node) Gate(name string) bool {
 	on, _ := n.Config.Gate(name, n.Rules.Minor)
 	return on
 }
 
-// StaticCPU says whether the CPU Manager's policy is static; known is false
-// where neither the configuration nor the checkpoint tells.
+// StaticCPU reports whether the CPU Manager policy is static. known is false without both the configuration and the checkpoint.
 func (n *Node) StaticCPU() (static, known bool) {
 	if n.ConfigErr == nil {
 		return n.Config.CPUManagerPolicy == "static", true
@@ -31,8 +30,7 @@ func (n *Node) StaticCPU() (static, known bool) {
 	return false, false
 }
 
-// Settings are what of configuration, version and checkpoint decides the
-// content of a pod's cgroup files.
+// Settings are the parts of the configuration, version and checkpoint that determine a pod's cgroup files.
 func (n *Node) Settings(uid string) cgroup.Settings {
 	s := cgroup.Settings{
 		Minor:                n.Rules.Minor,
@@ -69,7 +67,7 @@ func (n *Node) architecture() string {
 	return n.Object.Status.NodeInfo.Architecture
 }
 
-// HasDocker says whether the node's containers are Docker's. cri-dockerd cannot pass on what Docker's API has no
+// HasDocker reports whether the node's containers are Docker's. cri-dockerd cannot pass on what Docker's API has no
 // field for: memory.oom.group and memory.swap.max.
 func (n *Node) HasDocker() bool {
 	return n.Object != nil && strings.HasPrefix(n.Object.Status.NodeInfo.ContainerRuntimeVersion, "docker://")
@@ -83,7 +81,7 @@ func (n *Node) SingleProcessOOMKill() bool {
 	return n.Config.SingleProcessOOMKill != nil && *n.Config.SingleProcessOOMKill
 }
 
-// OwnsCPUs says whether the checkpoint books CPUs for the container.
+// OwnsCPUs reports whether the checkpoint assigns exclusive CPUs to the container.
 func (n *Node) OwnsCPUs(uid, container string) bool {
 	state, err := n.CPUState()
 	if err != nil && !errors.Is(err, checkpoint.ErrCorrupt) {
@@ -134,8 +132,7 @@ func (n *Node) computeReservableMemory() int64 {
 	return max(left, 0)
 }
 
-// SwapCapacity is the node's swap in bytes, 0 where there is none or it is not
-// known: as the kernel has it, else as the kubelet reported it.
+// SwapCapacity is the node's swap in bytes, from the kernel or else the Node's status. It is 0 if there is none or it is unknown.
 func (n *Node) SwapCapacity() int64 { return swapCapacity(n) }
 
 var swapCapacity = OfNode((*Node).readSwapCapacity)

@@ -18,7 +18,7 @@ import (
 
 // Pod is what the rules know of one pod on its node.
 type Pod struct {
-	// WithoutEvents keeps its events out, for a question that does not read them from a cluster.
+	// WithoutEvents hides the pod's events, for questions that do not collect them.
 	WithoutEvents bool
 	// Only is the container that the question is about, or "" for all.
 	Only string
@@ -31,7 +31,7 @@ type Pod struct {
 
 	Groups    cgroup.PodGroups
 	GroupsErr error // no cgroup of the pod was found
-	// Sandboxed: the containers have no cgroups that tell of them, the pod's speaks for all.
+	// Sandboxed: the containers have no meaningful cgroups, so the pod's cgroup stands for all of them.
 	Sandboxed bool
 
 	memo memo
@@ -54,14 +54,14 @@ func NewPod(n *Node, pod *corev1.Pod) *Pod {
 	return c
 }
 
-// NewUnreadPod is a pod of which only the API is asked.
+// NewUnreadPod returns a pod for which no node files are read.
 func NewUnreadPod(n *Node, pod *corev1.Pod) *Pod {
 	return &Pod{Node: n, Object: pod, UID: cgroup.PodUID(pod), GroupsErr: ErrNoNode}
 }
 
 var errNotV2 = errors.New("cgroup v1 or hybrid")
 
-// Ended says whether the pod's containers are gone for good.
+// Ended reports whether the pod is in a terminal phase.
 func (c *Pod) Ended() bool {
 	return c.Object.Status.Phase == corev1.PodFailed || c.Object.Status.Phase == corev1.PodSucceeded
 }
@@ -131,12 +131,12 @@ func (o LimitOwner) String() string {
 // OfContainer reports whether the limit is a container's, not the pod's.
 func OfContainer(whose LimitOwner) bool { return whose != PodLimit }
 
-// DefaultLimit says whether the API server took the limit from a LimitRange.
+// DefaultLimit reports whether the API server took the limit from a LimitRange.
 func (c *Pod) DefaultLimit(container string, resource corev1.ResourceName) bool {
 	return c.byLimitRange(container, resource, "limit")
 }
 
-// DefaultRequest says whether the API server took a container's request from a LimitRange.
+// DefaultRequest reports whether the API server took a container's request from a LimitRange.
 func (c *Pod) DefaultRequest(container string, resource corev1.ResourceName) bool {
 	return c.byLimitRange(container, resource, "request")
 }
@@ -184,10 +184,10 @@ func StatusOf(statuses []corev1.ContainerStatus, name string) *corev1.ContainerS
 	return nil
 }
 
-// Running says whether the API sees the container run.
+// Running reports whether the API sees the container run.
 func (k Container) Running() bool { return k.Status != nil && k.Status.State.Running != nil }
 
-// End is the container's last exit: its present state, else the one before.
+// End is the container's last termination: its current state, or else lastState.
 func (k Container) End() *corev1.ContainerStateTerminated {
 	if k.Status == nil {
 		return nil
@@ -204,8 +204,7 @@ func (k Container) End() *corev1.ContainerStateTerminated {
 	return t
 }
 
-// LostWithNode says whether a container ended with its node or runtime: containerd finds it dead after a restart, and
-// has no exit code for it.
+// LostWithNode reports whether a container died with its node or runtime: containerd finds it dead after a restart, without an exit code.
 func LostWithNode(end *corev1.ContainerStateTerminated) bool {
 	return end != nil && end.ExitCode == 255 && end.Reason == "Unknown"
 }
@@ -261,8 +260,7 @@ func ContainerNames(pod *corev1.Pod) []string {
 	return out
 }
 
-// ContainerGroup is the cgroup of the container that the API names, if it
-// stands in the tree.
+// ContainerGroup returns the cgroup of the container ID in the pod's status, if the tree has it.
 func (c *Pod) ContainerGroup(name string) (cgroup.Group, bool) {
 	groups, ok := c.GroupsOf(name)
 	return groups.Own(), ok
@@ -280,7 +278,7 @@ func (c *Pod) ExitedInSample(name string) bool {
 	return errFirst == nil && errPod == nil && errors.Is(errLast, fs.ErrNotExist)
 }
 
-// GroupsOf are the cgroups of a container that stands.
+// GroupsOf returns the cgroups of an existing container.
 func (c *Pod) GroupsOf(name string) (cgroup.ContainerGroup, bool) {
 	i := slices.IndexFunc(c.Groups.Containers, func(g cgroup.ContainerGroup) bool { return g.Name == name })
 	if c.GroupsErr != nil || i < 0 {
@@ -295,7 +293,7 @@ func (c *Pod) QuotaGroup(name string) (cgroup.Group, bool) {
 	return groups.Binding("cpu.max"), ok
 }
 
-// SubgroupUnread says, and notes as a gap, that a container's limits and counters may stand in a group that was not read.
+// SubgroupUnread reports, and records as a gap, that a container's limits and counters may be in a child cgroup that was not read.
 func (c *Pod) SubgroupUnread(name string) bool {
 	groups, _ := c.GroupsOf(name)
 	below, err := groups.UnreadSubgroup()
@@ -305,7 +303,7 @@ func (c *Pod) SubgroupUnread(name string) bool {
 	return err != nil
 }
 
-// IsDevice says whether a resource is an extended one, which a device plugin
+// IsDevice reports whether a resource is an extended one, which a device plugin
 // may serve.
 func IsDevice(name corev1.ResourceName) bool {
 	domain, _, ok := strings.Cut(string(name), "/")
@@ -357,3 +355,6 @@ func (c *Pod) OOMScoreAdj(name string) (int, string, error) {
 	}
 	return cgroup.OOMScoreAdj(c.Object, name, c.Node.Object.Status.Capacity.Memory().Value(), c.KubeletMinor())
 }
+
+// RunsToCompletion reports whether it is an init container other than a sidecar.
+func (k Container) RunsToCompletion() bool { return k.Init && !k.Sidecar }

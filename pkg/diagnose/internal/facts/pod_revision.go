@@ -7,7 +7,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// RevisionState says whether a pod was created from its workload's present template.
+// RevisionState reports whether a pod was created from its workload's present template.
 type RevisionState int
 
 const (

@@ -106,14 +106,19 @@ func IsBare(pod *corev1.Pod) bool { return metav1.GetControllerOfNoCopy(pod) == 
 // MaySwap is GetContainerSwapBehavior of the kubelet.
 func (c *Pod) MaySwap(k *corev1.Container) bool {
 	const systemCritical = 2_000_000_000
-	return c.ConfigErr == nil && c.Config.MemorySwapBehavior == "LimitedSwap" && ptr.Deref(c.Object.Spec.Priority, 0) < systemCritical &&
-		alloc.QOSClass(c.Object, c.Rules) == corev1.PodQOSBurstable && !k.Resources.Requests.Memory().Equal(*k.Resources.Limits.Memory())
+	if c.ConfigErr != nil || c.Config.MemorySwapBehavior != "LimitedSwap" {
+		return false
+	}
+	critical := ptr.Deref(c.Object.Spec.Priority, 0) >= systemCritical
+	return !critical && alloc.QOSClass(c.Object, c.Rules) == corev1.PodQOSBurstable && !k.Resources.Requests.Memory().Equal(*k.Resources.Limits.Memory())
 }
 
 func (c *Pod) OnWindows() bool {
 	os, node := c.Object.Spec.OS, c.Node.Object
-	return os != nil && os.Name == corev1.Windows || c.Object.Spec.NodeSelector[corev1.LabelOSStable] == string(corev1.Windows) ||
-		node != nil && cmp.Or(node.Status.NodeInfo.OperatingSystem, node.Labels[corev1.LabelOSStable]) == string(corev1.Windows)
+	declared := os != nil && os.Name == corev1.Windows
+	selected := c.Object.Spec.NodeSelector[corev1.LabelOSStable] == string(corev1.Windows)
+	scheduled := node != nil && cmp.Or(node.Status.NodeInfo.OperatingSystem, node.Labels[corev1.LabelOSStable]) == string(corev1.Windows)
+	return declared || selected || scheduled
 }
 
 // Grows reports whether the new pod requests more of anything.

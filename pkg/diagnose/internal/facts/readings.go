@@ -11,31 +11,26 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// How far the kubelet's reading of a cgroup and the node's may lie apart.
+// Bounds of the interval between the kubelet's reading of a cgroup and ours.
 const (
-	// leastApart: the files of a sample are read one after the other, so that a shorter
-	// time is not known well enough.
-	leastApart = 2 * time.Second
-	// mostApart: what is counted since then is of now. The longest average that the
-	// kernel keeps is as long.
-	mostApart = 5 * time.Minute
+	// minReadingInterval: a sample's files are read one by one, so a shorter interval is too imprecise.
+	minReadingInterval = 2 * time.Second
+	// maxReadingInterval: older counts do not describe the present. It equals the kernel's longest PSI average.
+	maxReadingInterval = 5 * time.Minute
 )
 
-// Readings are the two moments at which the counters of a cgroup were read: two
-// samples of its files, or one and the kubelet's own reading. Each cgroup has its
-// own, for the kubelet reads them one after the other, every 10 seconds or less
-// often, and its last readings may lie most of a minute apart.
+// Readings are the two times at which a cgroup's counters were read: two samples, or one sample and the kubelet's reading. They differ per
+// cgroup, because the kubelet reads each one on its own schedule, every 10 to 60 seconds.
 type Readings struct {
 	Usec uint64 // between them
 	From time.Time
-	// Kubelet is its reading, where that is one of the two.
+	// Kubelet is the kubelet's reading, if it is one of the two.
 	Kubelet *kubeletstats.Counters
-	// Later says that the kubelet's is the second.
+	// Later is set if the kubelet's reading is the second.
 	Later bool
 }
 
-// ReadingsOf are those of the cgroup at a path; false where it was read once. Two
-// samples are better than one and the kubelet's: they hold all files.
+// ReadingsOf returns the readings of a cgroup, or false if it was read once. It prefers two samples, which have all files.
 func (n *Node) ReadingsOf(path string) (Readings, bool) {
 	if n.First != nil {
 		return Readings{Usec: n.WallUsec, From: n.First.Time}, true
@@ -49,7 +44,7 @@ func (n *Node) ReadingsOf(path string) (Readings, bool) {
 		return Readings{}, false
 	}
 	between := n.Only.Time.Sub(c.At)
-	if between.Abs() < leastApart || between.Abs() > mostApart || between >= n.Only.Uptime {
+	if between.Abs() < minReadingInterval || between.Abs() > maxReadingInterval || between >= n.Only.Uptime {
 		return Readings{}, false
 	}
 	r := Readings{Usec: uint64(between.Abs().Microseconds()), From: c.At, Kubelet: &c}
@@ -59,7 +54,7 @@ func (n *Node) ReadingsOf(path string) (Readings, bool) {
 	return r, true
 }
 
-// Name names the time between the readings.
+// Name describes the interval between the readings.
 func (r Readings) Name() string {
 	if r.Kubelet == nil {
 		return "the sample"
@@ -67,7 +62,7 @@ func (r Readings) Name() string {
 	return r.Timed()
 }
 
-// Timed names it with how long it was.
+// Timed is Name with the interval's length.
 func (r Readings) Timed() string {
 	switch long := check.Usec(float64(r.Usec)); {
 	case r.Kubelet == nil:
@@ -79,7 +74,7 @@ func (r Readings) Timed() string {
 	}
 }
 
-// FirstRead says when the first of the readings was taken.
+// FirstRead describes when the first of the readings was taken.
 func (r Readings) FirstRead() string {
 	if r.Kubelet == nil || r.Later {
 		return "the first sample was taken " + check.UTC(r.From)
@@ -87,8 +82,7 @@ func (r Readings) FirstRead() string {
 	return "the kubelet's reading was taken " + check.UTC(r.From)
 }
 
-// Scaled is what was counted between other readings, had they been as far apart as
-// these.
+// Scaled converts a count over another interval to this one.
 func (r Readings) Scaled(count uint64, other Readings) uint64 {
 	if r.Usec == other.Usec || other.Usec == 0 {
 		return count
@@ -96,8 +90,8 @@ func (r Readings) Scaled(count uint64, other Readings) uint64 {
 	return uint64(float64(count) * float64(r.Usec) / float64(other.Usec))
 }
 
-// Grew is the growth of a counter of which one reading was in a file; the kubelet's is
-// told in seconds. False where that is not known, or where it was set back.
+// Grew is the increase of a counter between a cgroup file and the kubelet's reading, which is in seconds. It returns false if that is
+// unknown or the counter was reset.
 func (r Readings) Grew(file uint64, told float64) (uint64, bool) {
 	kubelet, ok := kubeletstats.Usec(told)
 	if r.Later {
@@ -106,8 +100,7 @@ func (r Readings) Grew(file uint64, told float64) (uint64, bool) {
 	return file - min(file, kubelet), ok && file >= kubelet
 }
 
-// Evidence quotes the kubelet's reading of what a file tells as well; none where both
-// readings are samples.
+// Evidence quotes the kubelet's reading. It is empty if both readings are samples.
 func (r Readings) Evidence(series ...string) []report.Evidence {
 	if r.Kubelet == nil {
 		return nil
@@ -139,7 +132,7 @@ func (n *Node) Grown(g cgroup.Group, read func(cgroup.Group) (uint64, bool)) (ui
 	return after - before, true
 }
 
-// Share is the part of a time that something took, 0 of none.
+// Share is usec as a fraction of wallUsec, or 0 if that is 0.
 func Share(usec, wallUsec uint64) float64 {
 	if wallUsec == 0 {
 		return 0

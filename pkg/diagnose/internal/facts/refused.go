@@ -11,8 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Refused says whether a pod's status is that of a refused one: the kubelet
-// begins its message so, or gives one of the reasons of its admission handlers.
+// Refused reports whether the kubelet rejected the pod at admission, by the status reason or the message's prefix.
 func Refused(s corev1.PodStatus) bool {
 	switch s.Reason {
 	case "TopologyAffinityError", "SMTAlignmentError", "EmptyPodSharedPoolError", "UnexpectedAdmissionError", "NodeAffinity", "NodeName", "NodePorts", "TaintToleration", "UnexpectedPredicateFailureType", "PodOSNotSupported", "AppArmor", "NodeShutdown",
@@ -23,11 +22,11 @@ func Refused(s corev1.PodStatus) bool {
 	if RefusalReason(s) != s.Reason {
 		return true
 	}
-	return strings.HasPrefix(s.Reason, "OutOf") || s.Reason != "" && strings.HasPrefix(s.Message, "Pod was rejected")
+	return strings.HasPrefix(s.Reason, "OutOf") || (s.Reason != "" && strings.HasPrefix(s.Message, "Pod was rejected"))
 }
 
-// ManagersLacked says whether the CPU or Memory Manager refused a pod for lack of room. From 1.38 on their reason is that of the kubelet's
-// fit check, OutOfcpu or OutOfmemory, and only the message tells them apart; before it was UnexpectedAdmissionError.
+// ManagersLacked reports whether the CPU or Memory Manager rejected a pod for lack of resources. Before 1.38 the reason was
+// UnexpectedAdmissionError. Since then it is OutOfcpu or OutOfmemory, and only the message distinguishes it from the fit check.
 func ManagersLacked(s corev1.PodStatus) bool {
 	if s.Reason != "UnexpectedAdmissionError" && !strings.HasPrefix(s.Reason, "OutOf") {
 		return false
@@ -35,24 +34,24 @@ func ManagersLacked(s corev1.PodStatus) bool {
 	return slices.Contains([]report.Reason{InsufficientCPUs, cpuAllocationFailed}, ManagerError(s.Message)) || ByMemoryManager(s.Message)
 }
 
-// oldReasons are those of kubelets before 1.20 and 1.2, and what they are called since.
-var oldReasons = map[string]string{
+// legacyReasons maps the reasons of kubelets before 1.20 and 1.2 to their current names.
+var legacyReasons = map[string]string{
 	"MatchNodeSelector": "NodeAffinity", "HostName": "NodeName", "PodFitsHostPorts": "NodePorts", "PodToleratesNodeTaints": "TaintToleration",
 	"Topology Affinity Error": "TopologyAffinityError",
 	"HostPortConflict":        "NodePorts", "NodeSelectorMismatching": "NodeAffinity", "InsufficientFreeCPU": "OutOfcpu", "InsufficientFreeMemory": "OutOfmemory",
 }
 
-// OutOfCapacity is what kubelets of 1.0 find of a pod that the node has too little CPU or memory for. They do not say which.
+// OutOfCapacity is kubelet 1.0's reason for too little CPU or memory, without saying which.
 const OutOfCapacity = "OutOfcapacity"
 
-// oldWords are the messages of kubelets up to 1.0, most of which give no reason.
-var oldWords = map[string]string{
+// legacyMessages are the messages of kubelets up to 1.0, most of which give no reason.
+var legacyMessages = map[string]string{
 	"Pod cannot be started due to host port conflict": "NodePorts", "Pod cannot be started due to node selector mismatch": "NodeAffinity", "Pod cannot be started due to exceeded capacity": OutOfCapacity,
 }
 
-// RefusalReason is the reason of a refusal as kubelets call it since 1.20.
+// RefusalReason returns the reason of a rejection by its name since 1.20.
 func RefusalReason(s corev1.PodStatus) string {
-	return cmp.Or(oldReasons[s.Reason], oldWords[strings.TrimSuffix(s.Message, ".")], s.Reason)
+	return cmp.Or(legacyReasons[s.Reason], legacyMessages[strings.TrimSuffix(s.Message, ".")], s.Reason)
 }
 
 // Reasons of [ManagerError].

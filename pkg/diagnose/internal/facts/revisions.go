@@ -63,11 +63,13 @@ func RolloutOfPod(pod *corev1.Pod) Rollout {
 		}
 	}
 	for _, k := range ContainersOf(pod) { // the kubelet may not have seen the resize yet
-		if pod.Generation > 1 && k.Running() && k.Status.Resources != nil && !Covers(k.Status.Resources.Limits, resizable(k.Resources.Limits)) {
+		reportsResources := k.Running() && k.Status.Resources != nil
+		if pod.Generation > 1 && reportsResources && !Covers(k.Status.Resources.Limits, resizable(k.Resources.Limits)) {
 			r.Updated = 0
 		}
 	}
-	r.Done = r.Complete || r.Updated == 1 && (r.Ready == 1 || r.Batch && pod.Status.Phase == corev1.PodRunning)
+	started := r.Ready == 1 || (r.Batch && pod.Status.Phase == corev1.PodRunning)
+	r.Done = r.Complete || (r.Updated == 1 && started)
 	return r
 }
 
@@ -116,7 +118,8 @@ func (o *Workload) Rollout(s *snapshot.Snapshot) Rollout {
 	if observed < o.Meta.Generation {
 		return Rollout{Wanted: max(r.Wanted, 1)}
 	}
-	r.Done = r.Revision != "" && r.Updated >= r.Wanted && pods <= r.Updated && r.Ready >= r.Wanted
+	allUpdated := r.Updated >= r.Wanted && pods <= r.Updated
+	r.Done = r.Revision != "" && allUpdated && r.Ready >= r.Wanted
 	r.Held = r.Updated < r.Wanted && o.Kind != workload.ReplicaSet.Kind && !o.ReplacesAllPods()
 	return r
 }

@@ -7,22 +7,22 @@ import (
 )
 
 var (
-	// logged is a line of runc's own log, which CRI-O hands on whole.
-	logged = regexp.MustCompile(`time="[^"]*" level=(\w+) msg="((?:[^"\\]|\\.)*)"`)
-	// answered is how docker 1.12 and 1.13 wrapped what they said.
-	answered = regexp.MustCompile(`^\{"message":"(.*)"\}\)?$`)
-	// cgroupFolder is that of a container, which fills lines and tells nothing.
-	cgroupFolder = regexp.MustCompile(`/sys/fs/cgroup/[^\s"]*[0-9a-f]{64}[^\s"/]*/`)
-	// passedOn are the layers through which an error comes: its cause stands behind the last of them.
-	passedOn = regexp.MustCompile(`: ErrImagePull: |[Ff]ailed to pull (?:and unpack )?image "[^"]*": |failed to resolve reference "[^"]*": |failed to (?:copy|do request|authorize): |httpReadSeeker: failed open: | desc = |Error response from daemon: |failed to (?:create|start) containerd task: |failed to create shim(?: task)?: |OCI runtime create failed: |(?:runc|crun|container) create failed: |` +
+	// runcLogLine matches a line of runc's log, which CRI-O passes on unchanged.
+	runcLogLine = regexp.MustCompile(`time="[^"]*" level=(\w+) msg="((?:[^"\\]|\\.)*)"`)
+	// dockerErrorWrapper matches the wrapper around the errors of Docker 1.12 and 1.13.
+	dockerErrorWrapper = regexp.MustCompile(`^\{"message":"(.*)"\}\)?$`)
+	// cgroupPathPattern matches a container's cgroup path, which is long and adds nothing.
+	cgroupPathPattern = regexp.MustCompile(`/sys/fs/cgroup/[^\s"]*[0-9a-f]{64}[^\s"/]*/`)
+	// errorPrefixes matches the prefixes that each layer adds to an error. The cause follows the last one.
+	errorPrefixes = regexp.MustCompile(`: ErrImagePull: |[Ff]ailed to pull (?:and unpack )?image "[^"]*": |failed to resolve reference "[^"]*": |failed to (?:copy|do request|authorize): |httpReadSeeker: failed open: | desc = |Error response from daemon: |failed to (?:create|start) containerd task: |failed to create shim(?: task)?: |OCI runtime create failed: |(?:runc|crun|container) create failed: |` +
 		`unable to start container process: |\w+_linux\.go:[0-9]+: |error during container init: |(?:container init|starting container process) caused:? \\*"?|failed to generate (?:container "[^"]*" )?spec: |failed to create containerd container: |stderr: |Output: |\(durationBeforeRetry [^)]{1,40}\)\.? Error: "?|` +
 		`failed to set ?up network for sandbox "[^"]*": |failed to set up pod "[^"]*" network: |failed \(add\): |add cmd: |(?:MountVolume|AttachVolume|MapVolume)\.\w+ failed for volume "[^"]*" ?: `)
 )
 
-// WithoutWarnings keeps the errors of a runtime's log: warnings stand before them and do not matter.
+// WithoutWarnings removes the warnings that precede the errors in a runtime's log.
 func WithoutWarnings(message string) string {
 	var errors []string
-	for _, m := range logged.FindAllStringSubmatch(message, -1) {
+	for _, m := range runcLogLine.FindAllStringSubmatch(message, -1) {
 		if m[1] == "error" || m[1] == "fatal" {
 			errors = append(errors, strings.ReplaceAll(m[2], `\"`, `"`))
 		}
@@ -36,7 +36,7 @@ func WithoutWarnings(message string) string {
 // CauseIn is the cause in a message of a container runtime or a plugin, without the layers that passed it on.
 func CauseIn(message string) string {
 	message, _, _ = strings.Cut(WithoutWarnings(message), ", failed to clean up sandbox")
-	for _, at := range slices.Backward(passedOn.FindAllStringIndex(message, -1)) {
+	for _, at := range slices.Backward(errorPrefixes.FindAllStringIndex(message, -1)) {
 		const empty = "\\\":.,] \n"
 		if rest := strings.TrimSpace(message[at[1]:]); strings.TrimPrefix(strings.Trim(rest, empty), "unknown") != "" {
 			message = rest
@@ -44,11 +44,11 @@ func CauseIn(message string) string {
 		}
 	}
 	message = strings.TrimSuffix(strings.TrimSpace(strings.ReplaceAll(message, `\"`, `"`)), ": unknown")
-	if m := answered.FindStringSubmatch(message); m != nil {
+	if m := dockerErrorWrapper.FindStringSubmatch(message); m != nil {
 		message = m[1]
 	}
-	message = cgroupFolder.ReplaceAllString(message, "…/")
-	if strings.Count(message, `"`)%2 == 1 { // a layer that is gone opened the quotation
+	message = cgroupPathPattern.ReplaceAllString(message, "…/")
+	if strings.Count(message, `"`)%2 == 1 { // the opening quote was in a removed prefix
 		message = strings.TrimSuffix(message, `"`)
 	}
 	return message

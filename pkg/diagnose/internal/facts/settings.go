@@ -5,12 +5,10 @@ import (
 	"strings"
 )
 
-// Settings are changes of a kubelet's configuration, or version, that a
-// question supposes.
+// Settings are the hypothetical changes of a kubelet's configuration or version in a whatif question.
 type Settings []Setting
 
-// Setting is one of them: a field of the KubeletConfiguration, for maps with
-// its key. An empty value takes it out.
+// Setting is a KubeletConfiguration field, with a key if it is a map. An empty value removes it.
 type Setting struct{ Field, Key, Value string }
 
 func (s Setting) String() string {
@@ -32,8 +30,7 @@ func (s Settings) Texts() []string {
 // SetSource is the source of values that --set supposes.
 const SetSource = "kubelet:--set"
 
-// Has says whether one of the settings is in what evidence names as a field:
-// "a", "a.key", "a[key]", or several of them.
+// Has reports whether an evidence field refers to one of the settings: "a", "a.key", "a[key]", or a list of these.
 func (s Settings) Has(field string) bool {
 	for _, part := range strings.FieldsFunc(field, func(r rune) bool { return strings.ContainsRune(" ,+", r) }) {
 		name, key := part, ""

@@ -10,12 +10,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// mostSiblings are enough to tell what a container needs.
-const mostSiblings = 8
+// maxSiblings is enough replicas to estimate what a container needs.
+const maxSiblings = 8
 
-// Siblings are other pods of the same workload that run the same container and whose
-// cgroups are known, on this node or others of the snapshot. It never ended in them. What
-// they lack is no gap of this pod's report.
+// Siblings are other pods of the workload, on any node, whose cgroups were read and in which the container never terminated. Their gaps are
+// not added to this pod's report.
 func (c *Pod) Siblings(container string) []*Pod {
 	if _, ok := workload.Of(&c.Object.ObjectMeta); !ok || c.Snap == nil {
 		return nil
@@ -27,7 +26,7 @@ func (c *Pod) Siblings(container string) []*Pod {
 		healthy = index.measure(c.Node, key)
 	}
 	out := slices.DeleteFunc(slices.Clone(healthy), func(p *Pod) bool { return p.Object.UID == c.Object.UID })
-	return out[:min(len(out), mostSiblings)]
+	return out[:min(len(out), maxSiblings)]
 }
 
 // replicaKey names a container of a workload.
@@ -51,7 +50,8 @@ var replicasOf = OfNode(func(n *Node) replicaIndex {
 // neverTerminated reports whether a container is still in its first run.
 func neverTerminated(p *corev1.Pod, container string) bool {
 	return slices.ContainsFunc(slices.Concat(p.Status.InitContainerStatuses, p.Status.ContainerStatuses), func(s corev1.ContainerStatus) bool {
-		return s.Name == container && s.State.Running != nil && s.RestartCount == 0 && s.LastTerminationState.Terminated == nil
+		firstRun := s.RestartCount == 0 && s.LastTerminationState.Terminated == nil
+		return s.Name == container && s.State.Running != nil && firstRun
 	})
 }
 
@@ -69,7 +69,7 @@ func (r replicaIndex) measure(from *Node, key replicaKey) []*Pod {
 		if sibling := NewPod(r.nodes[name], p); sibling.GroupsErr == nil && !sibling.Sandboxed {
 			out = append(out, sibling)
 		}
-		if len(out) > mostSiblings {
+		if len(out) > maxSiblings {
 			break
 		}
 	}
@@ -77,7 +77,7 @@ func (r replicaIndex) measure(from *Node, key replicaKey) []*Pod {
 	return out
 }
 
-// HealthyReplicas are so many siblings.
+// HealthyReplicas formats a number of siblings.
 func HealthyReplicas(n int) string {
 	if n == 1 {
 		return "its healthy replica"

@@ -1,9 +1,9 @@
 package facts
 
-// Signal is the signal that an exit code tells of: 128 and its number.
+// Signal is a Unix signal, which an exit code encodes as 128 plus its number.
 type Signal struct{ Name, Means string }
 
-// SignalOf is that of an exit code; false for one that a program gave itself.
+// SignalOf decodes an exit code. It returns false if the program exited by itself.
 func SignalOf(exitCode int32) (Signal, bool) {
 	s, ok := signals[exitCode-128]
 	return s, ok

@@ -23,7 +23,7 @@ func (n *Node) setClock() {
 	}
 }
 
-// Clocks are times of day, after their date where some are not of the last 24 hours.
+// Clocks formats times of day, with dates if any is older than 24 hours.
 func (n *Node) Clocks(times []time.Time) string {
 	dates := n.At.Sub(times[0]) >= 24*time.Hour || n.At.Before(times[0])
 	var words []string

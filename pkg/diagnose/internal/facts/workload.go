@@ -247,8 +247,7 @@ var ReplicasOf = OfPod(func(c *Pod) []*corev1.Pod {
 	return out
 })
 
-// Replaced says whether the controller of the pod creates another in its place: not one that is scaled to 0,
-// as a Deployment leaves the ReplicaSets of its older revisions.
+// Replaced reports whether the pod's controller would recreate it. A ReplicaSet that is scaled to 0, as after a rollout, would not.
 func (c *Pod) Replaced() bool {
 	o := metav1.GetControllerOfNoCopy(c.Object)
 	if o == nil || o.Kind != workload.ReplicaSet.Kind || c.Snap == nil {
@@ -258,7 +257,7 @@ func (c *Pod) Replaced() bool {
 	return set == nil || set.Spec.Replicas == nil || *set.Spec.Replicas != 0
 }
 
-// NamedNode is the node that the pod's workload names for its pods, "" where it names none or is not known.
+// NamedNode is the nodeName in the workload's template, "" if it has none or was not read.
 func (c *Pod) NamedNode() string {
 	if o := WorkloadOf(c); o != nil && o.Spec != nil {
 		return o.Spec.NodeName

@@ -51,7 +51,7 @@ func Alignment(c *facts.Pod) []report.Figure {
 			out = append(out, report.Figure{Name: numaName(node.ID), Text: strings.Join(parts, ", ")})
 		}
 	}
-	if parts := countsOn(devices, nowhere); len(parts) > 0 {
+	if parts := countsOn(devices, noNUMANode); len(parts) > 0 {
 		out = append(out, report.Figure{Name: "devices", Text: strings.Join(parts, ", ") + " with no known NUMA node"})
 	}
 	const most = 4
@@ -63,8 +63,8 @@ func Alignment(c *facts.Pod) []report.Figure {
 
 func numaName(id int) string { return fmt.Sprintf("NUMA %d", id) }
 
-// nowhere stands for the NUMA node of devices that have none.
-const nowhere = -1
+// noNUMANode stands for the NUMA node of devices that have none.
+const noNUMANode = -1
 
 func countsOn(devices []Device, node int) []string {
 	var out []string
@@ -79,7 +79,7 @@ func countsOn(devices []Device, node int) []string {
 // usage counts the devices of a NUMA node.
 func usage(devices []Device, node int) (held, all int) {
 	for _, d := range devices {
-		if slices.Contains(d.Nodes, node) || node == nowhere && len(d.Nodes) == 0 {
+		if slices.Contains(d.Nodes, node) || (node == noNUMANode && len(d.Nodes) == 0) {
 			all++
 			held += min(len(d.Holders), 1)
 		}
@@ -121,7 +121,7 @@ func (n *Node) MachineMap() []report.Figure {
 
 // freeFigure completes the counts of a resource with its devices that have no known NUMA node.
 func freeFigure(devices []Device, parts []string) report.Figure {
-	if held, all := usage(devices, nowhere); all > 0 {
+	if held, all := usage(devices, noNUMANode); all > 0 {
 		where := "without NUMA affinity"
 		if slices.ContainsFunc(devices, func(d Device) bool { return d.Unplaced }) {
 			where = "on unknown NUMA nodes"
@@ -161,7 +161,7 @@ func (n *Node) machineTable(m CPUMap) []report.Figure {
 		out = append(out, report.FigureOthers.Row(fmt.Sprintf("%d more NUMA nodes: -o wide", len(nodes)-mostRows)))
 	}
 	for group := range byResource(n.AllDevices()) {
-		if _, all := usage(group, nowhere); all > 0 {
+		if _, all := usage(group, noNUMANode); all > 0 {
 			out = append(out, freeFigure(group, nil))
 		}
 	}

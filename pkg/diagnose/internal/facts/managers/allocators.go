@@ -88,7 +88,7 @@ type Observed struct {
 	File string
 }
 
-// Observe reads it.
+// Observe reads the cpuset of a running container's cgroup.
 func Observe(c *facts.Pod, k facts.Container) (Observed, bool) {
 	if !k.Running() {
 		return Observed{}, false
@@ -103,7 +103,7 @@ func (o Observed) Because() report.Evidence {
 	return o.Pod.FileEvidence(o.File, "", o.CPUs.String(), "the cpuset of container "+o.Name+" of pod "+o.Pod.Object.Name)
 }
 
-// withoutGaps is the node for reading what no answer depends on.
+// withoutGaps returns a copy of the node that discards gaps, for optional reads.
 func withoutGaps(n *facts.Node) *facts.Node {
 	quiet := *n
 	quiet.Gaps = &gap.Log{}
@@ -141,7 +141,7 @@ func (o Observed) Neighbors() (sharing []Observed, compared int) {
 // Confined is the cpuset of a container that something other than the kubelet has narrowed, and what did. Under the policy none the
 // kubelet writes no cpuset, so a container has all CPUs of its pod's cgroup.
 func Confined(c *facts.Pod, k facts.Container) (Observed, Allocator, bool) {
-	if static, known := c.StaticCPU(); static || !known && OtherAllocatorOn(c.Node).Allocator == Kubelet {
+	if static, known := c.StaticCPU(); static || (!known && OtherAllocatorOn(c.Node).Allocator == Kubelet) {
 		return Observed{}, Kubelet, false
 	}
 	quiet := *c

@@ -49,7 +49,7 @@ func (n *Node) CheckpointFaults() []CheckpointFault {
 			f.Reason = CheckpointCorrupt
 		case f.Err != nil:
 			f.Reason = CheckpointUnreadable
-		case n.ConfigErr == nil && f.Written != "" && f.Configured != "" && f.Written != f.Configured:
+		case n.ConfigErr == nil && f.policyChanged():
 			f.Reason = CheckpointPolicyChanged
 		case f.Format != "":
 			f.Reason = CheckpointFormatUnsupported
@@ -65,13 +65,14 @@ func (n *Node) CheckpointFaults() []CheckpointFault {
 // (cpumanager/state, restoreState): 1.37 reads 2, 3 and 4; 1.36 reads 2, and 3 with PodLevelResourceManagers;
 // 1.34 and 1.35 read 1 and 2. Format 4 repeats its content as format 2, with a second checksum.
 func (n *Node) unsupportedFormat(version int, sums []checkpoint.Checksum) string {
+	badCompatibilityCopy := len(sums) > 1 && !sums[1].OK
 	switch r := n.Rules; {
 	case !n.RulesExact || n.ConfigErr != nil:
 	case version == 1 && r.Minor >= 37:
 		return "entries keyed by container ID, as kubelets before 1.18 wrote them"
 	case version == 3 && r.Minor <= 36 && !r.PodLevelResourceManagers:
 		return "the format with pod entries, which needs PodLevelResourceManagers or kubelet 1.37 or later"
-	case version == 4 && r.Minor <= 36 && len(sums) > 1 && !sums[1].OK:
+	case version == 4 && r.Minor <= 36 && badCompatibilityCopy:
 		return "the 1.37 format, whose copy for older kubelets has a wrong checksum"
 	}
 	return ""
@@ -79,3 +80,7 @@ func (n *Node) unsupportedFormat(version int, sums []checkpoint.Checksum) string
 
 // FailsToStart reports whether the configuration or a checkpoint is known to stop the kubelet's next start.
 func (n *Node) FailsToStart() bool { return len(n.CheckpointFaults()) > 0 || len(n.StartFaults()) > 0 }
+
+func (f CheckpointFault) policyChanged() bool {
+	return f.Written != "" && f.Configured != "" && f.Written != f.Configured
+}

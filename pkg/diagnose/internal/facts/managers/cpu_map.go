@@ -14,7 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// CPUMap says who has the CPUs of a machine, for figures of an answer.
+// CPUMap records which pod holds each CPU of a machine, to draw it in an answer.
 type CPUMap struct {
 	topology *topology.Topology
 	reserved cpuset.Set
@@ -30,8 +30,7 @@ const (
 	unknownUse = "unknown"
 )
 
-// NewCPUMap gives each holder a letter: the one after the last dash of its name where each
-// has another such letter, else one by the order of the names.
+// NewCPUMap assigns each holder a letter: its name's suffix if every name ends in a distinct letter, otherwise by alphabetical order.
 func NewCPUMap(machine *topology.Topology, reserved cpuset.Set, holders []CPUHolder) CPUMap {
 	m := CPUMap{topology: machine, reserved: reserved, holders: slices.Clone(holders), rest: freeUse}
 	slices.SortStableFunc(m.holders, func(a, b CPUHolder) int { return strings.Compare(a.Name, b.Name) })
@@ -39,7 +38,8 @@ func NewCPUMap(machine *topology.Topology, reserved cpuset.Set, holders []CPUHol
 	var byName, byOrder []string
 	for i, h := range m.holders {
 		last := h.Name[strings.LastIndex(h.Name, "-")+1:]
-		own = own && len(last) == 1 && strings.Contains(mapLetters, last) && !slices.Contains(byName, last)
+		distinctLetter := len(last) == 1 && strings.Contains(mapLetters, last) && !slices.Contains(byName, last)
+		own = own && distinctLetter
 		byName = append(byName, last)
 		byOrder = append(byOrder, string(mapLetters[i%len(mapLetters)]))
 	}
@@ -49,7 +49,7 @@ func NewCPUMap(machine *topology.Topology, reserved cpuset.Set, holders []CPUHol
 	return m
 }
 
-// CPUHolder is a pod, or a container, with CPUs of its own.
+// CPUHolder is a pod or container with exclusive CPUs.
 type CPUHolder struct {
 	Name string
 	CPUs cpuset.Set
@@ -62,8 +62,7 @@ const (
 	mapLetters = "abcdefghijklmnopqrstuvwxyz"
 )
 
-// Figure is a NUMA node: a character for each CPU, cores apart by blanks. Of a node
-// that is too wide for that a bar says how much of it is taken.
+// Figure draws a NUMA node with one character per CPU and a space between cores, or as a usage bar if that is too wide.
 func (m CPUMap) Figure(node topology.NUMANode) report.Figure {
 	f := report.Figure{Name: fmt.Sprintf("NUMA %d", node.ID)}
 	if marks := m.cores(node); len(marks) <= mapCells {
@@ -87,8 +86,7 @@ func (m CPUMap) unassigned(cpus cpuset.Set) cpuset.Set {
 	return cpus.Difference(m.reserved)
 }
 
-// Row is the whole machine on one line, its NUMA nodes apart by bars; false where it is
-// too wide for that.
+// Row draws the whole machine on one line, with bars between NUMA nodes. It returns false if that is too wide.
 func (m CPUMap) Row() (report.Figure, bool) {
 	if m.topology == nil {
 		return report.Figure{}, false
@@ -109,7 +107,7 @@ func (m CPUMap) Row() (report.Figure, bool) {
 	return f, len(f.Marks) <= mapCells
 }
 
-// cores are those of a NUMA node, apart by blanks.
+// cores draws the cores of a NUMA node, separated by spaces.
 func (m CPUMap) cores(node topology.NUMANode) string {
 	var out []string
 	for _, core := range m.topology.Cores {
@@ -120,7 +118,7 @@ func (m CPUMap) cores(node topology.NUMANode) string {
 	return strings.Join(out, " ")
 }
 
-// legend says what each character of a map stands for, and if numbered for which CPUs.
+// legend explains the characters of a map. If numbered, it also lists their CPU IDs.
 func (m CPUMap) legend(cpus cpuset.Set, numbered bool) string {
 	const named, longestList = 2, 11
 	var out []string
@@ -163,8 +161,7 @@ func (m CPUMap) restMark() string {
 	return "."
 }
 
-// Figures draws NUMA nodes, as many as an answer takes: of more, those on which pods have
-// CPUs of their own.
+// Figures draws the NUMA nodes. If there are too many for an answer, it draws those that have exclusive CPUs.
 func (m CPUMap) Figures(nodes []topology.NUMANode) []report.Figure {
 	const most = 4
 	left := len(nodes) - most
@@ -187,8 +184,7 @@ func (m CPUMap) Figures(nodes []topology.NUMANode) []report.Figure {
 	return out
 }
 
-// CPUsHeld says how many CPUs pods have of their own and how many are left, and draws
-// the machine; "" where that is not known.
+// CPUsHeld summarizes the exclusive and free CPUs, and draws the machine. The text is "" if they are unknown.
 func (n *Node) CPUsHeld() (string, []report.Figure) {
 	m := n.CPUMap()
 	_, read := n.CPUCheckpoint()
@@ -219,7 +215,7 @@ func (n *Node) CPUsHeld() (string, []report.Figure) {
 	return text, append(n.MachineMap(), n.idleFigures()...)
 }
 
-// idleFigures tell of CPUs that are booked although no container is known to run on them.
+// idleFigures show CPUs that are allocated although no container is known to run on them.
 func (n *Node) idleFigures() []report.Figure {
 	inits, unlisted := n.HeldForInits(), cpuset.Set{}
 	for _, h := range n.Unlisted() {
@@ -246,14 +242,13 @@ func cpuIDs(set cpuset.Set) string {
 // CPURows draw the machine in the few lines that are left beside a problem and its fix.
 func (n *Node) CPURows() []report.Figure {
 	m := n.CPUMap()
-	if m.topology == nil || m.rest != freeUse && len(m.holders) == 0 {
+	if m.topology == nil || (m.rest != freeUse && len(m.holders) == 0) {
 		return nil
 	}
 	return n.WithWholeMap(m.Figures(m.topology.NUMANodes))
 }
 
-// WithWholeMap gives figures about a part of the machine a map of the whole instead of their
-// own, where it fits on a line and pods can have CPUs of their own.
+// WithWholeMap replaces per-NUMA-node maps with one of the whole machine, if it fits on a line and exclusive CPUs are possible.
 func (n *Node) WithWholeMap(figures []report.Figure) []report.Figure {
 	m := n.CPUMap()
 	if m.rest != freeUse {
@@ -268,7 +263,7 @@ func (n *Node) WithWholeMap(figures []report.Figure) []report.Figure {
 	return append(rest, row)
 }
 
-// CPUMap is who has the CPUs of the node.
+// CPUMap returns the node's CPU assignments.
 func (n *Node) CPUMap() CPUMap {
 	topo, err := n.Topology()
 	if err != nil {
@@ -286,7 +281,7 @@ func (n *Node) CPUMap() CPUMap {
 	return m
 }
 
-// HoldersFigures name the first few of them, for a machine that cannot be drawn.
+// HoldersFigures list the first few holders of exclusive CPUs, for a machine that cannot be drawn.
 func (n *Node) HoldersFigures() []report.Figure {
 	if _, read := n.CPUCheckpoint(); !read {
 		return nil // cgroups show only some of the holders
@@ -341,7 +336,7 @@ func (m CPUMap) mark(cpu int) string {
 	return m.restMark()
 }
 
-// Unlisted are the pods of the checkpoint that the data do not have.
+// Unlisted are the pods in the checkpoint that the snapshot lacks.
 func (n *Node) Unlisted() []CPUHolder {
 	state, ok := n.CPUCheckpoint()
 	if !ok {

@@ -15,12 +15,12 @@ import (
 // DeviceLayout is the node with one possible position for each free device that cannot be located.
 type DeviceLayout struct {
 	*Node
-	// Text says where the free devices are assumed to be.
+	// Text describes where the free devices are assumed to be.
 	Text string
 }
 
-// mostLayouts covers 16 devices on 2 NUMA nodes, 8 on 4, or 3 on 8.
-const mostLayouts = 200
+// maxLayouts covers 16 devices on 2 NUMA nodes, 8 on 4, or 3 on 8.
+const maxLayouts = 200
 
 // DeviceLayouts are all possibilities for the devices that a pod requests; none if they are too many, or the devices were not read.
 func (n *Node) DeviceLayouts(pod *corev1.Pod) []DeviceLayout {
@@ -37,7 +37,7 @@ func (n *Node) DeviceLayouts(pod *corev1.Pod) []DeviceLayout {
 		var next []DeviceLayout
 		for _, l := range layouts {
 			ways := l.placing(name, nodes)
-			if next = append(next, ways...); len(ways) == 0 || len(next) > mostLayouts {
+			if next = append(next, ways...); len(ways) == 0 || len(next) > maxLayouts {
 				return nil
 			}
 		}
@@ -53,11 +53,11 @@ func (l DeviceLayout) placing(name string, nodes []int) []DeviceLayout {
 		if d.Resource == name && d.Unplaced {
 			unplaced++
 		}
-		located = located || d.Resource == name && len(d.Nodes) > 0
+		located = located || (d.Resource == name && len(d.Nodes) > 0)
 	}
 	var out []DeviceLayout
 	for counts := range splits(unplaced, len(nodes)) {
-		if len(out) == mostLayouts {
+		if len(out) == maxLayouts {
 			return nil
 		}
 		var positions []int

@@ -10,7 +10,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// InitHold are CPUs that stay booked for init containers of a pod that are done.
+// InitHold is a set of CPUs that remains allocated to a pod's completed init containers.
 type InitHold struct {
 	CPUs        cpuset.Set
 	Pod         *facts.Pod
@@ -19,7 +19,7 @@ type InitHold struct {
 	Because     []report.Evidence
 }
 
-// InitHoldOf finds them in an active pod.
+// InitHoldOf returns the InitHold of an active pod.
 func InitHoldOf(c *facts.Pod) (InitHold, bool) {
 	h := InitHold{Pod: c}
 	for _, k := range c.Containers() {
@@ -41,7 +41,7 @@ func InitHoldOf(c *facts.Pod) (InitHold, bool) {
 	return h, !h.CPUs.IsEmpty() && !h.Apps.IsEmpty()
 }
 
-// Text says whom the CPUs are booked for.
+// Text names the containers that hold the CPUs.
 func (h InitHold) Text() string {
 	return fmt.Sprintf("%s %s %s allocated to a completed init container of %s", check.Noun(h.CPUs.Size(), "CPU"), h.CPUs, check.Verb(h.CPUs.Size(), "stays", "stay"), h.Pod.Object.Name)
 }
@@ -60,7 +60,7 @@ func (n *Node) InitHolds() []InitHold {
 	return out
 }
 
-func (n *Node) readHeldForInits() cpuset.Set {
+func (n *Node) readInitContainerCPUs() cpuset.Set {
 	var all cpuset.Set
 	for _, h := range n.InitHolds() {
 		all = all.Union(h.CPUs)
@@ -68,10 +68,11 @@ func (n *Node) readHeldForInits() cpuset.Set {
 	return all
 }
 
-// initDone says whether an init container is over: by its own status, or because
-// a container of the app has started after it.
+// initDone reports whether an init container has completed, by its status or because an app container has started.
 func initDone(c *facts.Pod, k facts.Container) bool {
-	return k.Finished() || k.Init && !k.Sidecar && k.Status == nil && slices.ContainsFunc(c.Containers(), func(other facts.Container) bool {
-		return !other.Init && (other.Running() || other.End() != nil)
-	})
+	if k.Finished() {
+		return true
+	}
+	appStarted := func(other facts.Container) bool { return !other.Init && (other.Running() || other.End() != nil) }
+	return k.RunsToCompletion() && k.Status == nil && slices.ContainsFunc(c.Containers(), appStarted)
 }

@@ -281,7 +281,8 @@ func (n *Node) draDevices() []Device {
 // heldBy reports whether a container holds the device; with "", any of the pod.
 func (d Device) heldBy(pod *corev1.Pod, container string) bool {
 	return slices.ContainsFunc(d.Holders, func(h DeviceHolder) bool {
-		return h.Namespace == pod.Namespace && h.Pod == pod.Name && (container == "" || h.Container == "" || h.Container == container)
+		sameContainer := container == "" || h.Container == "" || h.Container == container
+		return h.Namespace == pod.Namespace && h.Pod == pod.Name && sameContainer
 	})
 }
 

@@ -7,8 +7,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// StartVerb completes "the kubelet …": it stands or falls with whether one runs
-// now.
+// StartVerb completes "the kubelet …", in a tense that depends on whether it is running now.
 func (n *Node) StartVerb() string {
 	if len(n.Supposed) > 0 {
 		return "would not start"
@@ -19,7 +18,7 @@ func (n *Node) StartVerb() string {
 	return "does not start"
 }
 
-// When completes a headline about a kubelet that fails: one that runs does so later.
+// When completes a headline about a kubelet that fails to start. A running kubelet fails only at its next restart.
 func (n *Node) When() string {
 	if _, up, _ := n.Ready(); !up && len(n.Supposed) == 0 {
 		return ""
@@ -30,8 +29,7 @@ func (n *Node) When() string {
 	return " at its next start"
 }
 
-// LogEvidence is the kubelet's log line that has a message of it, the last one;
-// the log quotes it, or not.
+// LogEvidence returns the last line of the kubelet log that contains the message, quoted or not.
 func (n *Node) LogEvidence(message string) []report.Evidence {
 	data, err := n.Files.File("kubelet.log")
 	if err != nil || message == "" {
@@ -50,10 +48,12 @@ func (n *Node) LogEvidence(message string) []report.Evidence {
 	return []report.Evidence{facts.KubeletSays(found, "the kubelet's own log confirms this")}
 }
 
-// StartConfidence is that of what a kubelet of this configuration does at its
-// start. One that runs with it, or one of other rules, speaks against it.
+// StartConfidence is the confidence of a predicted start failure. It is lower if the kubelet is running with this configuration, or if its
+// version has no exact rules.
 func (n *Node) StartConfidence() report.Confidence {
-	if _, up, known := n.Ready(); known && up && n.Config.Served || !n.RulesExact {
+	_, up, known := n.Ready()
+	runsWithConfig := known && up && n.Config.Served
+	if runsWithConfig || !n.RulesExact {
 		return report.Likely
 	}
 	return report.Proven

@@ -31,8 +31,7 @@ func (n *Node) NUMANodesEvidence(topo *topology.Topology) report.Evidence {
 	return report.Evidence{Source: source, Field: "NUMA nodes", Value: facts.IDList(ids), Means: check.Plural(len(ids), "node")}
 }
 
-// IsolatedCPUs are those between which the kernel balances no load, by sysfs or
-// else by its command line.
+// IsolatedCPUs are excluded from the kernel's load balancing, according to sysfs or else the kernel command line.
 func (n *Node) IsolatedCPUs() (cpuset.Set, report.Evidence, bool) {
 	if topo, err := n.Topology(); err == nil && topo.Kernel.Isolated.Known {
 		set := topo.Kernel.Isolated.CPUs
@@ -46,9 +45,8 @@ func (n *Node) IsolatedCPUs() (cpuset.Set, report.Evidence, bool) {
 	return set, n.FileEvidence("proc/cmdline", "isolcpus", text, "isolated by the kernel command line"), ok
 }
 
-// isolcpus reads isolcpus=[flag,…]list of a kernel command line, the last one if
-// there are several. Without the flag domain, others alone leave the balancing
-// as it is (kernel-parameters.txt).
+// isolcpus parses the last isolcpus=[flag,…]list of a kernel command line. Flags other than domain do not affect load balancing
+// (kernel-parameters.txt).
 func isolcpus(cmdline string) (set cpuset.Set, text string, ok bool) {
 	for _, word := range strings.Fields(cmdline) {
 		list, found := strings.CutPrefix(word, "isolcpus=")

@@ -49,6 +49,6 @@ func newNode(e *facts.Node) *Node {
 	n.Devices = sync.OnceValues(n.readDevices)
 	n.recordedState = sync.OnceValues(n.readRecordedState)
 	n.StartFaults = sync.OnceValue(n.findStartFaults)
-	n.HeldForInits = sync.OnceValue(n.readHeldForInits)
+	n.HeldForInits = sync.OnceValue(n.readInitContainerCPUs)
 	return n
 }

@@ -14,7 +14,7 @@ import (
 type Pinned struct {
 	facts.Container
 	CPUs cpuset.Set
-	// Because says where the set was read, and Confidence is the most that this source supports.
+	// Because describes where the set was read, and Confidence is the most that this source supports.
 	Because    []report.Evidence
 	Confidence report.Confidence
 	By         Allocator
@@ -30,11 +30,12 @@ func ExclusiveCPUs(c *facts.Pod, k facts.Container) (Pinned, bool) {
 		set, ok := c.OwnedCPUs(c.UID, k.Name)
 		return Pinned{k, set, c.OwnershipEvidence(k.Name), report.Proven, Kubelet}, ok && !set.IsEmpty()
 	}
-	if wants, _ := alloc.GuaranteedCPUs(c.Object, k.Name, c.Rules); wants == 0 || !k.Running() || c.ConfigErr == nil && c.Config.CPUManagerPolicy != "static" {
+	sharedPoolOnly := c.ConfigErr == nil && c.Config.CPUManagerPolicy != "static"
+	if wants, _ := alloc.GuaranteedCPUs(c.Object, k.Name, c.Rules); wants == 0 || !k.Running() || sharedPoolOnly {
 		return Pinned{}, false
 	}
 	live, file, read := c.LiveCPUs(k.Name)
-	set, ok := ownedByCgroup(c, k.Name, live)
+	set, ok := exclusiveByCgroup(c, k.Name, live)
 	because := c.FileEvidence(file, "", live, "the cgroup's cpuset, as many CPUs as the container requests; the checkpoint was not read")
 	return Pinned{k, set, []report.Evidence{because}, report.Likely, Kubelet}, read && ok
 }
@@ -45,8 +46,7 @@ func CheckpointUnread(n *facts.Node) bool {
 	return err != nil && facts.IsAbsent(err)
 }
 
-// PinnedContainers lists the containers of an active pod that hold CPUs of their own and
-// still run or will.
+// PinnedContainers lists the containers of an active pod that have exclusive CPUs and have not completed.
 func PinnedContainers(c *facts.Pod) []Pinned {
 	if !facts.Active(c.Object) {
 		return nil
@@ -60,8 +60,7 @@ func PinnedContainers(c *facts.Pod) []Pinned {
 	return out
 }
 
-// PinnedOn are those whose CPUs the machine has, all of them: of a set that
-// names others nothing says where it lies.
+// PinnedOn returns the pinned containers whose CPUs all exist in the topology.
 func PinnedOn(c *facts.Pod, topo *topology.Topology) []Pinned {
 	all := topo.AllCPUs()
 	return slices.DeleteFunc(PinnedContainers(c), func(k Pinned) bool { return !k.CPUs.IsSubsetOf(all) })

@@ -31,8 +31,7 @@ func PlacementOf(c *facts.Pod) *report.Placement {
 	return p
 }
 
-// Placement lays out which container holds which CPUs and memory. Nil where
-// nothing of it is known.
+// Placement lists which container holds which CPUs and memory. It is nil if nothing is known.
 func (n *Node) Placement(pods []corev1.Pod) *report.Placement {
 	p := &report.Placement{}
 	if n.ConfigErr == nil {
@@ -46,7 +45,9 @@ func (n *Node) Placement(pods []corev1.Pod) *report.Placement {
 			p.Containers = append(p.Containers, placementContainers(facts.NewPod(n.Node, &pods[i]))...)
 		}
 	}
-	if p.Policy == "" && p.CPUs == nil && len(p.NUMANodes) == 0 && len(p.Containers) == 0 && len(p.Devices) == 0 {
+	machineUnknown := p.CPUs == nil && len(p.NUMANodes) == 0 && len(p.Devices) == 0
+	assignmentsUnknown := p.Policy == "" && len(p.Containers) == 0
+	if machineUnknown && assignmentsUnknown {
 		return nil
 	}
 	return p
@@ -126,7 +127,7 @@ func placementContainers(c *facts.Pod) []report.PlacementContainer {
 		p.Memory = c.MemoryBlocks(c.UID, k.Name)
 		if live, file, ok := c.LiveCPUs(k.Name); ok {
 			p.Live = &live
-			if own, ok := ownedByCgroup(c, k.Name, live); ok && !stateKnown && p.CPUs == nil {
+			if own, ok := exclusiveByCgroup(c, k.Name, live); ok && !stateKnown && p.CPUs == nil {
 				p.CPUs, p.Exclusive, p.NUMANodes, p.Source = &live, true, c.NUMANodesOf(own), c.Source(file)
 			}
 		}
@@ -153,9 +154,9 @@ func attribute(c *facts.Pod, k facts.Container, p *report.PlacementContainer) {
 	}
 }
 
-// ownedByCgroup says that the CPUs of a container's cgroup are its own, where the checkpoint was not read: the static policy gives
-// them to every container that asks for whole CPUs in a Guaranteed pod, and so many are there.
-func ownedByCgroup(c *facts.Pod, name, live string) (cpuset.Set, bool) {
+// exclusiveByCgroup infers exclusive CPUs without the checkpoint: the container qualifies under the static policy, and its cpuset has exactly as
+// many CPUs as it requests.
+func exclusiveByCgroup(c *facts.Pod, name, live string) (cpuset.Set, bool) {
 	set, err := cpuset.Parse(live)
 	wants, _ := alloc.GuaranteedCPUs(c.Object, name, c.Rules)
 	if err != nil || wants == 0 || int64(set.Size()) != wants {
@@ -169,7 +170,7 @@ func ownedByCgroup(c *facts.Pod, name, live string) (cpuset.Set, bool) {
 	return set, err == nil && set.Size() < topo.NumCPUs
 }
 
-// TopologyEvidence says where the machine's description puts CPUs.
+// TopologyEvidence quotes the NUMA node that the topology gives for a set of CPUs.
 func (n *Node) TopologyEvidence(topo *topology.Topology, node topology.NUMANode, own cpuset.Set) report.Evidence {
 	source := n.Source(fmt.Sprintf("sys/devices/system/node/node%d/cpulist", node.ID))
 	if topo.Source == topology.Lscpu {

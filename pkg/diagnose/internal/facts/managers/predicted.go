@@ -11,8 +11,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 )
 
-// recorded is a state as the Memory Manager would write it.
-func recorded(memory memorymanager.State) checkpoint.MemoryState {
+// asCheckpoint is a state as the Memory Manager would write it.
+func asCheckpoint(memory memorymanager.State) checkpoint.MemoryState {
 	s := checkpoint.MemoryState{PolicyName: "Static", Entries: map[string]map[string][]checkpoint.Block{}, MachineState: map[int]checkpoint.NUMANodeState{}}
 	for _, n := range memory.Nodes {
 		tables := map[corev1.ResourceName]checkpoint.MemoryTable{}
@@ -39,7 +39,7 @@ func (n *Node) AfterAdmitting(pod *corev1.Pod, cpu cpumanager.State, memory memo
 	after.CPUState = func() (checkpoint.CPUState, error) {
 		return checkpoint.CPUState{PolicyName: "static", Default: cpu.Default, Entries: cpu.Entries, PodEntries: cpu.PodEntries}, nil
 	}
-	after.MemoryState = func() (checkpoint.MemoryState, error) { return recorded(memory), nil }
+	after.MemoryState = func() (checkpoint.MemoryState, error) { return asCheckpoint(memory), nil }
 	m := Of(after)
 	m.ReplayInput, m.PickedCPUs, m.Devices, m.recordedState = n.ReplayInput, n.PickedCPUs, n.Devices, n.recordedState
 	m.plugins, m.AllDevices = n.plugins, n.AllDevices

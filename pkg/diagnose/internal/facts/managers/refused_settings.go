@@ -10,7 +10,7 @@ import (
 // ConfigErrors are the messages of a kubelet that rejects its configuration.
 var ConfigErrors = signatures.Load("kubelet-config")
 
-// RefusedSetting says in one clause what a kubelet refuses, by its message.
+// RefusedSetting summarizes in one clause the setting that a kubelet's message rejects.
 func RefusedSetting(message string) string {
 	m, _ := ConfigErrors.Match(message)
 	return cmp.Or(m.Headline, "the kubelet rejects its configuration")

@@ -8,8 +8,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/alloc/topology"
 )
 
-// ReservedCPUs are those that the static policy keeps from exclusive use: the
-// explicit set, or those that the kubelet picks by its own rule of taking CPUs.
+// ReservedCPUs are never allocated exclusively: reservedSystemCPUs, or else the CPUs that the kubelet picks for the reserved amount.
 func (n *Node) ReservedCPUs() (cpuset.Set, bool) {
 	if n.ConfigErr != nil {
 		return cpuset.Set{}, false
@@ -20,7 +19,7 @@ func (n *Node) ReservedCPUs() (cpuset.Set, bool) {
 	return n.PickedCPUs()
 }
 
-// pickReservedCPUs starts a CPU Manager without state, which picks them.
+// pickReservedCPUs starts a CPU Manager without state, to see which CPUs it reserves.
 func (n *Node) pickReservedCPUs() (cpuset.Set, bool) {
 	c, err := n.ManagerConfig()
 	if err != nil || n.Config.CPUManagerPolicy != "static" {
@@ -36,7 +35,7 @@ func (n *Node) pickReservedCPUs() (cpuset.Set, bool) {
 	return started.CPU.Reserved, true
 }
 
-// CoreEvidence says which CPUs are threads of one core.
+// CoreEvidence quotes the sibling threads of one core.
 func (n *Node) CoreEvidence(topo *topology.Topology, core cpuset.Set, means string) (source, field, value, meaning string) {
 	first, _ := core.First()
 	if topo.Source == topology.Lscpu {

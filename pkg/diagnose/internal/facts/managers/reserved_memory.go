@@ -14,8 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// MemorySum is what reservedMemory and the node's reservation keep back of a type
-// of memory.
+// MemorySum compares reservedMemory with the node's total reservation for one type of memory.
 type MemorySum struct {
 	Name        corev1.ResourceName
 	Given, Want resource.Quantity

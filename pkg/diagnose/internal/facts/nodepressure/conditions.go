@@ -21,7 +21,7 @@ func ThresholdNames(n *facts.Node) []string {
 	return out
 }
 
-// ActsOn says whether the kubelet has a threshold for a signal, or may have one where its configuration is not known.
+// ActsOn reports whether the kubelet has a threshold for a signal, or may have one where its configuration is not known.
 func ActsOn(n *facts.Node, signal string) bool {
 	return n.ConfigErr != nil || slices.Contains(ThresholdNames(n), signal)
 }
@@ -53,7 +53,7 @@ func Condition(n *facts.Node, signal string) (report.Evidence, bool) {
 	return report.Evidence{}, false
 }
 
-// Reported are the pressures that the node has now, by the names of their conditions.
+// Reported lists the node's pressure conditions that are True.
 func Reported(n *facts.Node) []string {
 	var out []string
 	for _, signal := range []string{SignalMemory, "nodefs.available", SignalPIDs} {

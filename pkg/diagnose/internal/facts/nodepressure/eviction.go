@@ -15,11 +15,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 )
 
-// Disk says whether the node was short of room or inodes on a disk.
+// Disk reports whether the eviction was for disk space or inodes.
 func (t Eviction) Disk() bool { return t.Resource == "ephemeral-storage" || t.Resource == "inodes" }
 
-// Filled says whether the pod held at least as much as was missing up to the threshold, and a twentieth of that. Of a pod
-// that held less the node stays short when it is gone: something else filled it.
+// Filled reports whether the pod used enough to account for the shortfall, and at least 5% of the threshold. Otherwise evicting it does not
+// relieve the pressure, and something else caused it.
 func (t Eviction) Filled() bool {
 	threshold, err1 := resource.ParseQuantity(t.Threshold)
 	available, err2 := resource.ParseQuantity(t.Available)
@@ -47,7 +47,7 @@ func (t Eviction) Largest() (eviction.Consumer, bool) {
 	return out, out.Name != ""
 }
 
-// Headline says what the node was short of.
+// Headline names the resource that the node was low on.
 func (t Eviction) Headline() string {
 	switch t.Kind {
 	case eviction.NodeLow:
@@ -65,7 +65,7 @@ func PlainResource(name string) string {
 	return cmp.Or(map[string]string{"ephemeral-storage": "disk space", "pids": "PIDs"}[name], name)
 }
 
-// Amount is one of the message as a size, or as a count of what is counted.
+// Amount formats a quantity from the kubelet's message as a size or a count.
 func (t Eviction) Amount(text string) string {
 	if q, err := resource.ParseQuantity(text); err == nil && (t.Resource == "pids" || t.Resource == "inodes") {
 		return fmt.Sprint(q.Value())
@@ -82,8 +82,7 @@ func sizeText(text string) string {
 	return check.Bytes(uint64(q.Value()))
 }
 
-// An Eviction is that of a pod as the kubelet told of it: in an event,
-// which it sends before it kills, or in the status, which it writes after.
+// An Eviction is a pod's eviction as the kubelet reported it: in an event before the kill, or in the pod's status after it.
 type Eviction struct {
 	eviction.Message
 	Text  string
@@ -93,9 +92,8 @@ type Eviction struct {
 	Done bool
 }
 
-// Evicted is the pod's last eviction; ok is false where the kubelet tells of
-// none. Others use the reason Evicted for events of their own: only the kubelet's
-// wording counts there.
+// Evicted returns the pod's last eviction by the kubelet. Other components also use the reason Evicted, so only the kubelet's wording
+// counts.
 func Evicted(c *facts.Pod) (Eviction, bool) {
 	var t Eviction
 	events := c.PodEvents(facts.ReasonEvicted)
@@ -108,9 +106,11 @@ func Evicted(c *facts.Pod) (Eviction, bool) {
 	s := c.Object.Status
 	if s.Phase == corev1.PodFailed && s.Reason == facts.ReasonEvicted {
 		t.Done = true
-		// Kubelets 1.8 to 1.10 tell only in the event that it was a limit of the pod's own.
+		// Kubelets 1.8 to 1.10 name an exceeded limit only in the event.
 		said := eviction.ParseMessage(s.Message)
-		if disk, full := Condition(c.Node, "nodefs.available"); said.Kind == eviction.NodeCondition && !strings.Contains(s.Message, "[") && full && !disk.At.After(c.Object.CreationTimestamp.Time) {
+		disk, full := Condition(c.Node, "nodefs.available")
+		conditionUnnamed := said.Kind == eviction.NodeCondition && !strings.Contains(s.Message, "[")
+		if conditionUnnamed && full && !disk.At.After(c.Object.CreationTimestamp.Time) {
 			said.Conditions = string(corev1.NodeDiskPressure) // kubelet 1.4 has the same words for its disk
 		}
 		if vague := said.Threshold == "" && len(said.Consumers) == 0 && said.Limit == ""; !vague || t.Limit == "" {
@@ -126,7 +126,8 @@ func Evicted(c *facts.Pod) (Eviction, bool) {
 		if condition != nil && t.Event == nil {
 			t.Message, t.Text = eviction.ParseMessage(condition.Message), condition.Message
 		}
-		t.Done = t.Kind != eviction.Unknown && (condition != nil || !LastEnd(c).Before(t.At.Add(-time.Second)) && LastEnd(c).Sub(t.At) < 5*time.Minute)
+		exitedAfterEvent := !LastEnd(c).Before(t.At.Add(-time.Second)) && LastEnd(c).Sub(t.At) < 5*time.Minute
+		t.Done = t.Kind != eviction.Unknown && (condition != nil || exitedAfterEvent)
 	}
 	if t.Done && t.At.IsZero() && condition != nil {
 		t.At = condition.LastTransitionTime.Time
@@ -135,7 +136,7 @@ func Evicted(c *facts.Pod) (Eviction, bool) {
 	return t, t.Done || t.Event != nil
 }
 
-// LastEnd is when the last of the pod's containers ended, zero where none tells.
+// LastEnd is when the pod's last container terminated, zero if unknown.
 func LastEnd(c *facts.Pod) (at time.Time) {
 	for _, k := range c.Containers() {
 		if k.Status != nil && k.Status.State.Terminated != nil && k.Status.State.Terminated.FinishedAt.After(at) {
@@ -149,7 +150,10 @@ func LastEnd(c *facts.Pod) (at time.Time) {
 func nameSubject(c *facts.Pod, t *Eviction) {
 	same := func(q *resource.Quantity) bool {
 		limit, err := resource.ParseQuantity(t.Limit)
-		return q != nil && !q.IsZero() && (t.Limit == "" || err == nil && q.Cmp(limit) == 0)
+		if q == nil || q.IsZero() {
+			return false
+		}
+		return t.Limit == "" || (err == nil && q.Cmp(limit) == 0)
 	}
 	var found []string
 	switch {
@@ -175,7 +179,7 @@ func nameSubject(c *facts.Pod, t *Eviction) {
 	}
 }
 
-// Disruption is the condition with which the kubelet marks a pod that it ended.
+// Disruption returns the DisruptionTarget condition that the kubelet sets on a pod that it terminates.
 func Disruption(c *facts.Pod) *corev1.PodCondition {
 	for i := range c.Object.Status.Conditions {
 		condition := &c.Object.Status.Conditions[i]
@@ -186,7 +190,7 @@ func Disruption(c *facts.Pod) *corev1.PodCondition {
 	return nil
 }
 
-// What says what was short or exceeded.
+// What names the resource that ran low, or the limit that was exceeded.
 func (t Eviction) What() string {
 	switch t.Kind {
 	case eviction.NodeLow:
@@ -213,7 +217,7 @@ func (t Eviction) What() string {
 	return "the eviction message was not recognized"
 }
 
-// ConsumersText says who used more than it asked for.
+// ConsumersText lists the containers that used more than they request.
 func (t Eviction) ConsumersText() string {
 	var parts []string
 	for _, k := range t.Consumers {
@@ -226,8 +230,10 @@ func (t Eviction) ConsumersText() string {
 	return check.Join(parts)
 }
 
-// Statless says whether the event shows that the kubelet had no statistics of
-// the pod: only then it sends one for a shortage without the annotation.
+// Statless reports whether the kubelet had no statistics for the pod. Only then does its event lack the starved_resource annotation.
 func (t Eviction) Statless() bool {
-	return t.Event != nil && t.Kind == eviction.NodeLow && t.Threshold != "" && len(t.Consumers) == 0 && t.Event.Annotations[eviction.StarvedResource] == ""
+	if t.Event == nil || t.Kind != eviction.NodeLow {
+		return false
+	}
+	return t.Threshold != "" && len(t.Consumers) == 0 && t.Event.Annotations[eviction.StarvedResource] == ""
 }

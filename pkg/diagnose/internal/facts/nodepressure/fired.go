@@ -54,7 +54,8 @@ func FiredBy(n *facts.Node, t Eviction) Fired {
 	if n.ConfigErr == nil {
 		all, _ := n.Config.EvictionThresholds()
 		thresholds = slices.DeleteFunc(all, func(x kubeletconfig.EvictionThreshold) bool {
-			return !slices.Contains(possible, x.Signal) || x.Signal == SignalAllocatable && !slices.Contains(n.Config.EnforceNodeAllocatable, "pods")
+			unenforced := x.Signal == SignalAllocatable && !slices.Contains(n.Config.EnforceNodeAllocatable, "pods")
+			return unenforced || !slices.Contains(possible, x.Signal)
 		})
 	}
 	quoted, unknown := quotedAmong(n, thresholds, t.Threshold)
@@ -135,13 +136,18 @@ func byDefaultShare(n *facts.Node, t Eviction) (string, bool) {
 func (f *Fired) choose(n *facts.Node, t Eviction) {
 	stats, _ := n.Stats()
 	disks, known := eviction.DisksOf(stats)
-	if t.Disk() && known && disks == eviction.OneDisk && (t.Threshold != "" || t.Resource == "inodes") || !t.Disk() && nothingReserved(n, t) {
+	oneDisk := known && disks == eviction.OneDisk
+	equivalent := oneDisk && (t.Threshold != "" || t.Resource == "inodes")
+	if !t.Disk() {
+		equivalent = nothingReserved(n, t)
+	}
+	if equivalent {
 		f.Signals = f.Signals[:1] // both measure the same
 		return
 	}
 	a, okA := Measured(n, f.Signals[0])
 	b, okB := Measured(n, f.Signals[1])
-	if !okA || !okB || a.Capacity <= 0 || b.Capacity <= 0 {
+	if !okA || !okB || min(a.Capacity, b.Capacity) <= 0 {
 		return
 	}
 	// Evicting a pod raises both memory signals by the same amount, so the lower one stays the lower one.
@@ -167,7 +173,7 @@ func nothingReserved(n *facts.Node, t Eviction) bool {
 	return n.Object.Status.Capacity.Memory().Value()-n.Object.Status.Allocatable.Memory().Value() <= q.Value()
 }
 
-// Measured is a signal as it stands now.
+// Measured returns the current value of a signal.
 func Measured(n *facts.Node, signal string) (Signal, bool) {
 	for _, s := range Signals(n) {
 		if s.Name == signal {
@@ -177,7 +183,7 @@ func Measured(n *facts.Node, signal string) (Signal, bool) {
 	return Signal{}, false
 }
 
-// Capacity is what a percentage of a signal is taken of.
+// Capacity is the total that a percentage threshold refers to.
 func Capacity(n *facts.Node, signal string) (int64, bool) {
 	if s, ok := Measured(n, signal); ok {
 		return s.Capacity, true

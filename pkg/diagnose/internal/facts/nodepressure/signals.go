@@ -15,7 +15,7 @@ import (
 
 const StatsSource = "kubelet:/stats/summary"
 
-// Signal is one signal of the kubelet's eviction manager as it stands.
+// Signal is the current value of one eviction signal.
 type Signal struct {
 	Name                string
 	Available, Capacity int64
@@ -30,8 +30,7 @@ const (
 	SignalPIDs        = "pid.available"
 )
 
-// Signals measures what can be measured, in the kubelet's order, memory
-// first: as the kubelet's summary has it, and memory from the node's files too.
+// Signals returns the measurable signals in the kubelet's order, memory first. They come from /stats/summary, and memory also from cgroups.
 func Signals(n *facts.Node) []Signal {
 	var out []Signal
 	stats, err := n.Stats()
@@ -102,7 +101,7 @@ func allocatableSignal(n *facts.Node) (Signal, bool) {
 	limit, err := g.MemoryMax()
 	current, errCurrent := g.MemoryCurrent()
 	stat, errStat := g.MemoryStat()
-	if err != nil || errCurrent != nil || errStat != nil || limit.Max {
+	if unread := err != nil || errCurrent != nil || errStat != nil; unread || limit.Max {
 		return Signal{}, false
 	}
 	working, ok := cgroup.WorkingSet(current, stat)
@@ -120,7 +119,7 @@ func allocatableSignal(n *facts.Node) (Signal, bool) {
 	return s, true
 }
 
-// Pressure is a signal held against one of its thresholds.
+// Pressure compares a signal with one of its thresholds.
 type Pressure struct {
 	Signal
 	Threshold kubeletconfig.EvictionThreshold
@@ -130,8 +129,7 @@ type Pressure struct {
 // margin is what is left until the threshold, negative below it.
 func (p Pressure) margin() int64 { return p.Available - p.Level }
 
-// Near: at the threshold or, our convention, less above it than a twentieth of
-// all memory, or than a fiftieth of what fills slower.
+// Near reports whether the signal is at its threshold or, by our convention, within 5% of capacity for memory and 2% for the rest.
 func (p Pressure) Near() bool {
 	if signalRank(p.Name) < signalRank("") {
 		return p.margin() < p.Capacity/20
@@ -159,7 +157,7 @@ func (p Signal) Inodes() bool {
 	return p.Name == "nodefs.inodesFree" || p.Name == "imagefs.inodesFree" || p.Name == "containerfs.inodesFree"
 }
 
-// Text says where the signal stands.
+// Text describes the signal's value relative to the threshold.
 func (p Pressure) Text() string {
 	kind := "hard"
 	if p.Threshold.Soft {
@@ -172,9 +170,8 @@ func (p Pressure) Text() string {
 	return fmt.Sprintf("%s is %s, %s %s the %s threshold of %s", p.Name, p.Amount(p.Available), p.Amount(gap), side, kind, p.Threshold.Quantity(p.Capacity))
 }
 
-// Thresholds are all thresholds in force against all signals that are known, the
-// one that the kubelet would act on in front: thresholds met, memory first, then
-// the least margin.
+// Thresholds compares every known signal with its thresholds, in the order in which the kubelet would act: those met, memory first, then by
+// the smallest margin.
 func Thresholds(n *facts.Node) []Pressure {
 	if n.ConfigErr != nil {
 		return nil

@@ -25,7 +25,7 @@ func LimitRanges(pod *corev1.Pod, ranges []corev1.LimitRange) *Violation {
 				per, subjects = "pod", []corev1.ResourceRequirements{{Requests: resourcehelper.PodRequests(pod, options), Limits: resourcehelper.PodLimits(pod, options)}}
 			}
 			for _, r := range subjects {
-				if v := outside(item, r); v != nil {
+				if v := limitRangeViolation(item, r); v != nil {
 					v.By, v.Detail = "LimitRange "+ranges[i].Name, v.Detail+" per "+per
 					if b := v.Bound; b != nil {
 						b.Kind, b.Meta, b.Item, b.ItemType = limitRangeKind, &ranges[i].ObjectMeta, index, item.Type
@@ -38,11 +38,13 @@ func LimitRanges(pod *corev1.Pod, ranges []corev1.LimitRange) *Violation {
 	return nil
 }
 
-func outside(item corev1.LimitRangeItem, r corev1.ResourceRequirements) *Violation {
+func limitRangeViolation(item corev1.LimitRangeItem, r corev1.ResourceRequirements) *Violation {
 	for _, name := range sorted(item.Min) {
 		least := item.Min[name]
 		request, requested := r.Requests[name]
-		if limit, limited := r.Limits[name]; !requested || request.Cmp(least) < 0 || limited && limit.Cmp(least) < 0 {
+		limit, limited := r.Limits[name]
+		limitTooLow := limited && limit.Cmp(least) < 0
+		if !requested || request.Cmp(least) < 0 || limitTooLow {
 			return &Violation{Reason: LimitRangeMin, Resource: name, Detail: fmt.Sprintf("requires at least %s of %s", &least, name)}
 		}
 	}

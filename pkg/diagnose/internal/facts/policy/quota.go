@@ -41,11 +41,11 @@ func Quotas(r Replacement, quotas []corev1.ResourceQuota) *Violation {
 		}
 		for _, key := range sorted(hard) {
 			name := corev1.ResourceName(strings.TrimPrefix(strings.TrimPrefix(string(key), "requests."), "limits."))
-			if c := lacking(r.New, key, name); c != "" {
+			if c := containerWithoutValue(r.New, key, name); c != "" {
 				return &Violation{Reason: QuotaNeedsValue, Resource: name, By: "ResourceQuota " + q.Name, Detail: fmt.Sprintf("requires %s in container %s", key, c)}
 			}
 			each := after[key]
-			if each.IsZero() || r.InPlace && each.Cmp(before[key]) <= 0 {
+			if each.IsZero() || (r.InPlace && each.Cmp(before[key]) <= 0) {
 				continue
 			}
 			most, needed := hard[key], q.Status.Used[key].DeepCopy()
@@ -92,9 +92,9 @@ func usage(pod *corev1.Pod) corev1.ResourceList {
 	return out
 }
 
-// lacking names a container without a value for CPU or memory, which a quota on that value requires.
-func lacking(pod *corev1.Pod, key, name corev1.ResourceName) string {
-	if name != corev1.ResourceCPU && name != corev1.ResourceMemory || resourcehelper.IsPodLevelResourcesSet(pod) {
+// containerWithoutValue names a container without a value for CPU or memory, which a quota on that value requires.
+func containerWithoutValue(pod *corev1.Pod, key, name corev1.ResourceName) string {
+	if (name != corev1.ResourceCPU && name != corev1.ResourceMemory) || resourcehelper.IsPodLevelResourcesSet(pod) {
 		return ""
 	}
 	for _, c := range containers(pod) {

@@ -14,37 +14,37 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// together says whether two nodes are one place for a term: its key has one value on both.
-func together(key string, a, b *corev1.Node) bool {
+// sameDomain reports whether two nodes are in the same topology domain.
+func sameDomain(key string, a, b *corev1.Node) bool {
 	value, ok := a.Labels[key]
 	return ok && value == b.Labels[key]
 }
 
-// barsBeside is the first term that keeps a pod off the place of another, nil for none.
-func barsBeside(pod *corev1.Pod, other placed, at *corev1.Node) *corev1.PodAffinityTerm {
+// conflictingTerm returns the first anti-affinity term that keeps a pod out of another pod's topology domain, or nil.
+func conflictingTerm(pod *corev1.Pod, other scheduledPod, at *corev1.Node) *corev1.PodAffinityTerm {
 	terms := facts.AntiAffinity(pod)
 	for i := range terms {
-		if facts.TermMatches(&terms[i], pod, other.pod) && together(terms[i].TopologyKey, other.node, at) {
+		if facts.TermMatches(&terms[i], pod, other.pod) && sameDomain(terms[i].TopologyKey, other.node, at) {
 			return &terms[i]
 		}
 	}
 	return nil
 }
 
-// keptApart names the pods that this one must not be beside, by its own anti-affinity or by theirs.
-func keptApart(c *facts.Pod) (detail, bool) {
-	rooms, _ := roomsFor(c)
+// antiAffinityConflict names the pods that conflict with this one, by its anti-affinity or by theirs.
+func antiAffinityConflict(c *facts.Pod) (detail, bool) {
+	rooms, _ := eligibleNodes(c)
 	nodes, _ := c.Snap.Nodes()
-	others := placedPods(c, nodes)
-	var holders []placed
+	others := scheduledPods(c, nodes)
+	var holders []scheduledPod
 	var texts []string
 	var theirs bool
 	key := ""
 	for _, r := range rooms {
 		for _, o := range others {
-			term := barsBeside(c.Object, o, r.Node)
+			term := conflictingTerm(c.Object, o, r.Node)
 			if term == nil {
-				if term = barsBeside(o.pod, placed{c.Object, r.Node}, o.node); term == nil {
+				if term = conflictingTerm(o.pod, scheduledPod{c.Object, r.Node}, o.node); term == nil {
 					continue
 				}
 				theirs = theirs || len(holders) == 0
@@ -61,7 +61,7 @@ func keptApart(c *facts.Pod) (detail, bool) {
 		return detail{}, false
 	}
 	first := holders[0].pod
-	d := detail{figures: []report.Figure{report.FigureCause.Row(check.Cut("anti-affinity with "+names(texts, 3), longestWait/2))},
+	d := detail{figures: []report.Figure{report.FigureCause.Row(check.Cut("anti-affinity with "+names(texts, 3), maxReasonLength/2))},
 		because: []report.Evidence{c.PodField("spec.affinity.podAntiAffinity", key, "not beside "+first.Namespace+"/"+first.Name)}}
 	if theirs {
 		d.because = []report.Evidence{{Source: "api:pods/" + first.Namespace + "/" + first.Name, Field: "spec.affinity.podAntiAffinity", Value: key, Means: "not beside this pod"}}
@@ -76,7 +76,7 @@ func keptApart(c *facts.Pod) (detail, bool) {
 	case owned && other.String() == ref.String() && len(holders) == len(rooms):
 		d.headline = fmt.Sprintf("each node that it may be on has a pod of the same %s already", ref.Kind.Kind)
 		if hash := appsv1.DefaultDeploymentUniqueLabelKey; ref.Kind.Kind == workload.Deployment.Kind && c.Object.Labels[hash] != first.Labels[hash] {
-			d.remedy = endsOldFirst(ref)
+			d.remedy = terminateOldPodsFirst(ref)
 			return d, true
 		}
 		d.remedy = report.Remedy{Summary: fmt.Sprintf("The pod's anti-affinity allows one replica per %s. Add a node, run fewer replicas, or make the anti-affinity preferred.", place)}
@@ -88,14 +88,14 @@ func keptApart(c *facts.Pod) (detail, bool) {
 	return d, true
 }
 
-// wantedBeside tells where the pods are that its affinity wants beside it, or that there are none.
-func wantedBeside(c *facts.Pod) (detail, bool) {
+// podAffinityTargets reports where the pods that its pod affinity selects run, or that there are none.
+func podAffinityTargets(c *facts.Pod) (detail, bool) {
 	a := c.Object.Spec.Affinity
 	nodes, known := clusterNodes(c)
 	if a == nil || a.PodAffinity == nil || !known {
 		return detail{}, false
 	}
-	others := placedPods(c, nodes)
+	others := scheduledPods(c, nodes)
 	for _, term := range a.PodAffinity.RequiredDuringSchedulingIgnoredDuringExecution {
 		var at []string
 		for _, o := range others {
@@ -107,9 +107,9 @@ func wantedBeside(c *facts.Pod) (detail, bool) {
 		because := []report.Evidence{c.PodField("spec.affinity.podAffinity", selects, "pods that have to be in the same "+term.TopologyKey)}
 		switch {
 		case len(at) > 0:
-			return detail{figures: []report.Figure{report.FigureCause.Row(check.Cut("pod affinity requires a node with "+names(at, 3), longestWait/2))}, because: because,
+			return detail{figures: []report.Figure{report.FigureCause.Row(check.Cut("pod affinity requires a node with "+names(at, 3), maxReasonLength/2))}, because: because,
 				remedy: report.Remedy{Summary: "Free capacity on the nodes of those pods, or make the pod affinity preferred."}}, true
-		case allPods(c) && !facts.TermMatches(&term, c.Object, c.Object): // the first of its own kind may be anywhere
+		case allPodsKnown(c) && !facts.TermMatches(&term, c.Object, c.Object): // the first pod of a self-affine group may run anywhere
 			return detail{headline: fmt.Sprintf("its affinity wants it beside a pod with %s, and none runs", selects), because: because,
 				remedy: report.Remedy{Summary: "Start those pods first, correct the labels in the pod affinity, or make it preferred."}}, true
 		}
@@ -117,8 +117,8 @@ func wantedBeside(c *facts.Pod) (detail, bool) {
 	return detail{}, false
 }
 
-// endsOldFirst lets a rollout end old pods before it makes new ones, which cannot be beside them.
-func endsOldFirst(ref workload.Ref) report.Remedy {
+// terminateOldPodsFirst changes a rollout to terminate old pods before it creates new ones, which conflict with them.
+func terminateOldPodsFirst(ref workload.Ref) report.Remedy {
 	strategy := "strategy"
 	if ref.Kind.Kind == workload.DaemonSet.Kind {
 		strategy = "updateStrategy"

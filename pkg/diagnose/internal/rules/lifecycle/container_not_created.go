@@ -73,11 +73,11 @@ var (
 	noKey    = regexp.MustCompile(`references non-existent (?:config|secret) key: (\S+)`)
 )
 
-// earlyHook is how charts call the Jobs that Helm runs before all else.
+// earlyHook matches the usual names of Helm's pre-install and pre-upgrade Jobs.
 var earlyHook = regexp.MustCompile(`pre-?(?:install|upgrade)`)
 
-// ofEarlyHook says whether the pod is of a Job that seems to be such a hook: the annotation that says so is the Job's alone.
-func ofEarlyHook(c *facts.Pod) bool {
+// isEarlyHookPod guesses from the Job's name that the pod is such a hook. Only the Job has the hook annotation.
+func isEarlyHookPod(c *facts.Pod) bool {
 	owner := metav1.GetControllerOf(c.Object)
 	return owner != nil && owner.Kind == "Job" && earlyHook.MatchString(owner.Name)
 }
@@ -95,7 +95,7 @@ func missingReference(c *facts.Pod, message string) (detail, bool) {
 		d := missingObject(kind, c.Object.Namespace, name)
 		if m, ok := generatedObjects.Match(kind + "/" + name); ok {
 			d.remedy.Summary = m.Fix
-		} else if ofEarlyHook(c) {
+		} else if isEarlyHookPod(c) {
 			d.remedy.Summary = fmt.Sprintf("The Job appears to be a Helm hook, which runs before the chart's objects are created. If the chart creates %s %s, that is too late: update the chart, or create it first.", kind, name)
 		}
 		return d, true

@@ -59,14 +59,14 @@ func clusterNodes(c *facts.Pod) ([]corev1.Node, bool) {
 	return nodes, err == nil && len(nodes) > 0 && c.Snap.Partial("cluster/nodes.json") == nil
 }
 
-// placed is a pod that runs, with its node.
-type placed struct {
+// scheduledPod is a pod that runs, with its node.
+type scheduledPod struct {
 	pod  *corev1.Pod
 	node *corev1.Node
 }
 
-// placedPods are the running pods of the nodes that are known.
-func placedPods(c *facts.Pod, nodes []corev1.Node) []placed {
+// scheduledPods are the running pods of the nodes that are known.
+func scheduledPods(c *facts.Pod, nodes []corev1.Node) []scheduledPod {
 	pods, err := c.Snap.Pods()
 	if err != nil {
 		return nil
@@ -75,22 +75,21 @@ func placedPods(c *facts.Pod, nodes []corev1.Node) []placed {
 	for i := range nodes {
 		byName[nodes[i].Name] = &nodes[i]
 	}
-	var out []placed
+	var out []scheduledPod
 	for i := range pods {
 		if n := byName[pods[i].Spec.NodeName]; n != nil && facts.Active(&pods[i]) {
-			out = append(out, placed{&pods[i], n})
+			out = append(out, scheduledPod{&pods[i], n})
 		}
 	}
 	return out
 }
 
-// allPods says whether the pods of the whole cluster are known, so that a pod that is not
-// among them is not there.
-func allPods(c *facts.Pod) bool {
+// allPodsKnown reports whether the pods of the whole cluster were read, so that a missing pod does not exist.
+func allPodsKnown(c *facts.Pod) bool {
 	return c.Snap.Partial("cluster/pods.json") == nil && allNamespaces(c)
 }
 
-// names joins at most so many different words.
+// names joins the distinct words of a list, up to a maximum.
 func names(list []string, most int) string {
 	list = slices.Compact(slices.Sorted(slices.Values(list)))
 	if len(list) > most {

@@ -151,7 +151,7 @@ func TestDetails(t *testing.T) {
 			}
 			said, _ := json.Marshal([]any{found[0].Reason, found[0].Headline, found[0].Figures, found[0].Remedies})
 			if c.want[0] == "none" {
-				if _, ok := labelsLacked(pod); ok {
+				if _, ok := missingNodeLabel(pod); ok {
 					t.Errorf("%s", said)
 				}
 				return

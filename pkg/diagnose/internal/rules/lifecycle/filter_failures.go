@@ -48,7 +48,7 @@ const (
 	ofCandidates
 	excluded
 	controlPlane
-	// incidental nodes are in a state whose end would not help the pod.
+	// incidental nodes would not accept the pod even if their state changed.
 	incidental
 )
 
@@ -284,14 +284,14 @@ func (fs failures) cause(c *facts.Pod) detail {
 
 // details find what the scheduler's reason leaves out: the label, the PVC or the other pod.
 var details = map[string]func(*facts.Pod) (detail, bool){
-	"NodeLabels":       labelsLacked,
-	"AntiAffinity":     keptApart,
-	"Affinity":         wantedBeside,
+	"NodeLabels":       missingNodeLabel,
+	"AntiAffinity":     antiAffinityConflict,
+	"Affinity":         podAffinityTargets,
 	"Spread":           unevenSpread,
 	"VolumeTopology":   volumeOutOfReach,
 	"UnboundClaim":     unboundClaim,
-	"ClaimInUse":       usedByOne,
-	"StatefulSetClaim": claimOfSet,
+	"ClaimInUse":       readWriteOncePodHolder,
+	"StatefulSetClaim": deletedStatefulSetClaim,
 }
 
 // withDetail adds what the objects say about the first reason on which they say anything. If that is the leading

@@ -16,13 +16,13 @@ import (
 // networksAnnotation names the networks that Multus gives a pod besides the cluster's own.
 const networksAnnotation = "k8s.v1.cni.cncf.io/networks"
 
-// furtherNetwork speaks of a pod that got the cluster's network and not the ones that it asks for beside it: Multus tells of
-// each interface that it has added, the cluster's as eth0 before the others.
-func furtherNetwork(c *facts.Pod, w Wait) (headline string, r report.Remedy, because []report.Evidence, ok bool) {
+// additionalNetwork explains a pod that got the default network but not its additional ones. Multus emits an event for each interface that it
+// adds, eth0 first.
+func additionalNetwork(c *facts.Pod, w Wait) (headline string, r report.Remedy, because []report.Evidence, ok bool) {
 	networks := strings.TrimSpace(c.Object.Annotations[networksAnnotation])
 	added := c.PodEvents("AddedInterface")
 	i := slices.IndexFunc(added, func(e corev1.Event) bool { return strings.HasPrefix(e.Message, "Add eth0 ") })
-	if networks == "" || i < 0 || !ofNetwork.MatchString(w.message) {
+	if networks == "" || i < 0 || !networkError.MatchString(w.message) {
 		return "", r, nil, false
 	}
 	name, which := networks, "network-attachment-definitions"

@@ -12,7 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// PodOfEvents is a pod that is not there any more as its events tell of it, oldest first: its node, and which of its containers had not started.
+// PodOfEvents reconstructs a deleted pod from its events, oldest first: its node, and the containers that had not started.
 func PodOfEvents(namespace, name string, events []corev1.Event) *corev1.Pod {
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name}, Status: corev1.PodStatus{Phase: corev1.PodPending}}
 	waits := map[string]*corev1.ContainerStateWaiting{}
@@ -32,14 +32,15 @@ func PodOfEvents(namespace, name string, events []corev1.Event) *corev1.Pod {
 			pod.Spec.Containers = append(pod.Spec.Containers, corev1.Container{Name: container})
 		}
 		image, pull := strings.CutPrefix(e.Message, "Failed to pull image \"")
-		made, failed := strings.CutPrefix(e.Message, "Error: ")
+		createError, failed := strings.CutPrefix(e.Message, "Error: ")
+		aboutPull := strings.HasSuffix(createError, "ImagePull") || strings.HasSuffix(createError, "BackOff")
 		switch {
 		case e.Reason == "Failed" && pull:
 			image, _, _ = strings.Cut(image, "\"")
 			pod.Spec.Containers[slices.IndexFunc(pod.Spec.Containers, func(k corev1.Container) bool { return k.Name == container })].Image = image
 			waits[container] = &corev1.ContainerStateWaiting{Reason: "ErrImagePull", Message: e.Message}
-		case e.Reason == "Failed" && failed && !strings.HasSuffix(made, "ImagePull") && !strings.HasSuffix(made, "BackOff"):
-			waits[container] = &corev1.ContainerStateWaiting{Reason: "CreateContainerError", Message: made}
+		case e.Reason == "Failed" && failed && !aboutPull:
+			waits[container] = &corev1.ContainerStateWaiting{Reason: "CreateContainerError", Message: createError}
 		case e.Reason == "Pulled" || e.Reason == "Started":
 			waits[container] = nil
 		}
@@ -54,9 +55,9 @@ func PodOfEvents(namespace, name string, events []corev1.Event) *corev1.Pod {
 	return pod
 }
 
-// ByEvents is what keeps such a pod from its start, or kept it from it until it was deleted.
+// ByEvents explains why a pod from [PodOfEvents] does not start, or did not before it was deleted.
 func ByEvents(c *facts.Pod, deleted bool) []report.Finding {
-	if len(c.PodEvents(append([]string{"Failed", "FailedScheduling"}, notPrepared...)...)) == 0 {
+	if len(c.PodEvents(append([]string{"Failed", "FailedScheduling"}, setupFailureReasons...)...)) == 0 {
 		return nil
 	}
 	found := check.Apply(PodRules, c)

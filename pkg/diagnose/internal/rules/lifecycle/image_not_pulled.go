@@ -65,7 +65,7 @@ func imageNotPulled(c *facts.Pod, w Wait) report.Finding {
 		}
 	}
 	f := w.finding(c, w.Code, d)
-	if back, ok := backToImage(c, w.Container, image); ok && w.reason != pulling {
+	if back, ok := rollBackImage(c, w.Container, image); ok && w.reason != pulling {
 		f.Remedies = append([]report.Remedy{back}, f.Remedies...)
 	}
 	return f
@@ -181,8 +181,8 @@ func wrongPlatform(c *facts.Pod, d detail, message string) detail {
 	return d
 }
 
-// backToImage undoes a rollout where other pods of the workload run with another image.
-func backToImage(c *facts.Pod, container, image string) (report.Remedy, bool) {
+// rollBackImage undoes a rollout where other pods of the workload run with another image.
+func rollBackImage(c *facts.Pod, container, image string) (report.Remedy, bool) {
 	ref, ok := workload.Of(&c.Object.ObjectMeta)
 	if !ok || !slices.Contains([]string{workload.Deployment.Kind, workload.StatefulSet.Kind, workload.DaemonSet.Kind}, ref.Kind.Kind) || c.Manager().Known() {
 		return report.Remedy{}, false
@@ -193,11 +193,13 @@ func backToImage(c *facts.Pod, container, image string) (report.Remedy, bool) {
 	}
 	for i := range pods {
 		of, ok := workload.Of(&pods[i].ObjectMeta)
-		if !ok || of.Kind.Kind != ref.Kind.Kind || of.Namespace != ref.Namespace || of.Name != ref.Name {
+		sameWorkload := of.Kind.Kind == ref.Kind.Kind && of.Namespace == ref.Namespace && of.Name == ref.Name
+		if !ok || !sameWorkload {
 			continue
 		}
 		for _, k := range facts.ContainersOf(&pods[i]) {
-			if k.Name == container && k.Image != image && k.Running() && pods[i].CreationTimestamp.Before(&c.Object.CreationTimestamp) {
+			runsOtherImage := k.Name == container && k.Image != image && k.Running()
+			if runsOtherImage && pods[i].CreationTimestamp.Before(&c.Object.CreationTimestamp) {
 				return report.Remedy{Summary: fmt.Sprintf("Go back to %s, with which %s runs.", k.Image, pods[i].Name),
 					Steps: change.Rollout("undo", facts.ObjectOf(ref))}, true
 			}

@@ -13,11 +13,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 )
 
-// unnamedTaints are the words for taints of schedulers that do not name them: those before 1.18, and from 1.34 on.
+// unnamedTaints matches the messages of schedulers that do not name the taint: before 1.18, and since 1.34.
 var unnamedTaints = regexp.MustCompile(`([0-9]{1,9}) (?:node\(s\) had (?:untolerated taint\(s\)|taints that the pod didn't tolerate)|PodToleratesNodeTaints)|PodToleratesNodeTaints \(([0-9]{1,9})\)`)
 
-// withTaints says it in the words of the schedulers between, which name the taints, by those that the nodes have. Where they are not
-// on as many nodes as the scheduler counted it stays as it is.
+// withTaints adds the nodes' taints to such a message. It is unchanged unless as many nodes have them as the scheduler counted.
 func withTaints(c *facts.Pod, message string) string {
 	m := unnamedTaints.FindStringSubmatch(message)
 	nodes, known := clusterNodes(c)

@@ -16,7 +16,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Events about a pod by what adds nodes.
+// Reasons of the events that node autoscalers emit for a pod.
 const (
 	caAddsNode          = "TriggeredScaleUp"
 	caAddsNone          = "NotTriggerScaleUp"
@@ -26,9 +26,9 @@ const (
 	karpenterSourceName = "karpenter"
 )
 
-// whatAddsNodes is the last word about the pod of the Cluster Autoscaler or Karpenter, and
-// whether room comes. Without events that can not be excluded.
-func whatAddsNodes(c *facts.Pod) (says *corev1.Event, comes bool) {
+// lastAutoscalerEvent returns the last Cluster Autoscaler or Karpenter event for the pod, and whether a node may be coming. Without events, one
+// may.
+func lastAutoscalerEvent(c *facts.Pod) (says *corev1.Event, comes bool) {
 	if _, err := c.Snap.Events(); err != nil || c.Object.Status.NominatedNodeName != "" {
 		return nil, true
 	}
@@ -44,8 +44,7 @@ func whatAddsNodes(c *facts.Pod) (says *corev1.Event, comes bool) {
 // scaleUpErrors have headlines that follow "insufficient cpu, and".
 var scaleUpErrors = signatures.Load("scale-up")
 
-// newNodeClaim has the one whose node Karpenter makes for a pod, and nominatedNode the node once it
-// is there.
+// newNodeClaim captures the NodeClaim that Karpenter creates for a pod, and nominatedNode the node once it exists.
 var (
 	newNodeClaim  = lazyregexp.New(`nodeclaim/([a-z0-9.-]{1,253})`)
 	nominatedNode = lazyregexp.New(`, node/([a-z0-9.-]{1,253})`)
@@ -53,14 +52,14 @@ var (
 	grownGroup = lazyregexp.New(`\[\{(\S{1,300}) [0-9]{1,9}->`)
 )
 
-// ofDaemonSets is what Karpenter's words have before their reason: what DaemonSets take of each node.
-var ofDaemonSets = lazyregexp.New(`(?:^Failed to schedule pod, )|daemonset overhead=\{[^}]{0,300}\}, `)
+// karpenterMessagePrefix matches the prefix and the DaemonSet overhead that precede the reason in Karpenter's message.
+var karpenterMessagePrefix = lazyregexp.New(`(?:^Failed to schedule pod, )|daemonset overhead=\{[^}]{0,300}\}, `)
 
-func seesNodeClaim(name string) report.Remedy {
+func inspectNodeClaim(name string) report.Remedy {
 	return report.Remedy{Summary: fmt.Sprintf("Check why the node of NodeClaim %s does not become Ready. Karpenter launched it for this pod.", name), Steps: change.Describe(change.NodeClaim(name))}
 }
 
-// newNode is what an autoscaler does for a pod that waits, and what mends that.
+// newNode is what an autoscaler does for a pending pod, with the fix if it adds no node.
 type newNode struct {
 	headline, says, shortFix string
 	// namesLabels is set if the headline says that labels do not match.
@@ -70,7 +69,7 @@ type newNode struct {
 }
 
 func newNodeOf(c *facts.Pod, w Wait) (n newNode) {
-	says, comes := whatAddsNodes(c)
+	says, comes := lastAutoscalerEvent(c)
 	if says == nil {
 		return ignoredByAutoscaler(c, comes)
 	}
@@ -79,20 +78,20 @@ func newNodeOf(c *facts.Pod, w Wait) (n newNode) {
 		who = "Karpenter"
 	}
 	text := says.Message
-	if scaleUpErrors.Is(text, "ScaleUpBackoff") { // what failed before says more
+	if scaleUpErrors.Is(text, "ScaleUpBackoff") { // the earlier failure is more specific
 		if failed := c.EventsOf(func(*corev1.Event) bool { return true }, caFails); len(failed) > 0 {
 			text = failed[len(failed)-1].Message
 			n.because = append(n.because, facts.EventEvidence(failed[len(failed)-1], "why the last node could not be launched"))
 		}
 	}
-	n.says = fmt.Sprintf("%s: %s", who, ofDaemonSets().ReplaceAllString(text, ""))
-	if lacking.MatchString(w.message) || !strings.HasSuffix(text, "if a new node is added)") { // older autoscalers give no reason
+	n.says = fmt.Sprintf("%s: %s", who, karpenterMessagePrefix().ReplaceAllString(text, ""))
+	if insufficientResource.MatchString(w.message) || !strings.HasSuffix(text, "if a new node is added)") { // older autoscalers give no reason
 		if m, ok := scaleUpErrors.Match(text); ok {
 			n.headline, n.remedy, n.shortFix, n.namesLabels = m.Headline, nodefix.RemedyFor(c.Node, m), m.ShortFix, m.Values["names"] != ""
 		}
 	}
 	n.remedy = newNodeForVolume(c, text, n.remedy)
-	if at := roomOnEmpty(c); at != "" && strings.HasSuffix(text, "if a new node is added)") {
+	if at := nodeThatFitsIfEmpty(c); at != "" && strings.HasSuffix(text, "if a new node is added)") {
 		n.headline, n.shortFix = "", "check the node groups"
 		n.remedy = report.Remedy{Summary: fmt.Sprintf("Check which node groups the autoscaler has (--nodes, --node-group-auto-discovery), and the labels and taints of their nodes: an empty node like %s would fit the pod.", at)}
 	}
@@ -101,40 +100,41 @@ func newNodeOf(c *facts.Pod, w Wait) (n newNode) {
 		return n
 	}
 	if m := newNodeClaim().FindStringSubmatch(text); m != nil {
-		n.remedy = seesNodeClaim(m[1])
+		n.remedy = inspectNodeClaim(m[1])
 		if m := nominatedNode().FindStringSubmatch(text); m != nil {
 			n.remedy = report.Remedy{Summary: fmt.Sprintf("Check why the scheduler rejects %s, which Karpenter nominated for this pod.", m[1]), Steps: whatIf(c, "--node", m[1])}
 		}
-	} else if m := grownGroup().FindStringSubmatch(text); m != nil && !nodeSince(c, *says) {
+	} else if m := grownGroup().FindStringSubmatch(text); m != nil && !nodeCreatedSince(c, *says) {
 		n.headline = fmt.Sprintf("a new node was requested %s ago and has not joined", check.Lasted(c.At.Sub(facts.LastSeen(*says))))
 		n.remedy = report.Remedy{Summary: fmt.Sprintf("Check with the cloud provider why the new instance of node group %s did not launch, or in its log why it has not joined.", m[1])}
 	}
 	return n
 }
 
-// nodeSince says whether a node has come since an event. Where the nodes are not known it may have.
-func nodeSince(c *facts.Pod, e corev1.Event) bool {
+// nodeCreatedSince reports whether a node was created after an event. It is true if the nodes were not read.
+func nodeCreatedSince(c *facts.Pod, e corev1.Event) bool {
 	nodes, known := clusterNodes(c)
 	return !known || slices.ContainsFunc(nodes, func(n corev1.Node) bool { return n.CreationTimestamp.After(facts.LastSeen(e)) })
 }
 
-// leastPriority is that of the pods for which the Cluster Autoscaler adds nodes, by default.
-const leastPriority = -10
+// expendablePriorityCutoff is the default --expendable-pods-priority-cutoff of Cluster Autoscaler.
+const expendablePriorityCutoff = -10
 
-// ignoredByAutoscaler speaks of a pod that is there to give way to others.
+// ignoredByAutoscaler explains an expendable pod, for which Cluster Autoscaler adds no node.
 func ignoredByAutoscaler(c *facts.Pod, comes bool) (n newNode) {
 	priority := c.Object.Spec.Priority
-	if comes || priority == nil || *priority >= leastPriority || !hasAutoscaler(c) {
+	expendable := priority != nil && *priority < expendablePriorityCutoff
+	if comes || !expendable || !hasAutoscaler(c) {
 		return n
 	}
 	n.headline = fmt.Sprintf("no node is added for a priority of %d", *priority)
 	n.shortFix = "raise the pod's priority"
-	n.because = []report.Evidence{c.PodField("spec.priority", fmt.Sprint(*priority), fmt.Sprintf("the Cluster Autoscaler adds no nodes for pods below %d", leastPriority))}
-	n.remedy = report.Remedy{Summary: fmt.Sprintf("If the pod is to run in any case, give it a priorityClassName of %d or more: the Cluster Autoscaler adds no nodes for pods below (--expendable-pods-priority-cutoff).", leastPriority)}
+	n.because = []report.Evidence{c.PodField("spec.priority", fmt.Sprint(*priority), fmt.Sprintf("the Cluster Autoscaler adds no nodes for pods below %d", expendablePriorityCutoff))}
+	n.remedy = report.Remedy{Summary: fmt.Sprintf("If the pod is to run in any case, give it a priorityClassName of %d or more: the Cluster Autoscaler adds no nodes for pods below (--expendable-pods-priority-cutoff).", expendablePriorityCutoff)}
 	return n
 }
 
-// hasAutoscaler says whether the Cluster Autoscaler runs in the cluster, by its pods or its events.
+// hasAutoscaler reports whether the Cluster Autoscaler runs in the cluster, by its pods or its events.
 func hasAutoscaler(c *facts.Pod) bool {
 	pods, _ := c.Snap.Pods()
 	return slices.ContainsFunc(pods, func(p corev1.Pod) bool { return facts.Active(&p) && strings.Contains(p.Name, "cluster-autoscaler") }) ||

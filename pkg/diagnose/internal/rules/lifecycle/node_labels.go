@@ -16,8 +16,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// renamed are labels that nodes no longer have, and what they are called since.
-var renamed = map[string]string{
+// renamedLabels maps deprecated node labels to their replacements.
+var renamedLabels = map[string]string{
 	"node-role.kubernetes.io/master":    "node-role.kubernetes.io/control-plane",
 	corev1.LabelFailureDomainBetaZone:   corev1.LabelTopologyZone,
 	corev1.LabelFailureDomainBetaRegion: corev1.LabelTopologyRegion,
@@ -29,19 +29,19 @@ var renamed = map[string]string{
 	"karpenter.sh/provisioner-name":     "karpenter.sh/nodepool",
 }
 
-// ofMachine are labels that say what a node is: to give one to another node would be a lie.
-var ofMachine = []string{corev1.LabelHostname, corev1.LabelOSStable, corev1.LabelArchStable, corev1.LabelTopologyZone, corev1.LabelTopologyRegion, corev1.LabelInstanceTypeStable,
+// machineLabels are labels that describe the machine, and must not be added to another node by hand.
+var machineLabels = []string{corev1.LabelHostname, corev1.LabelOSStable, corev1.LabelArchStable, corev1.LabelTopologyZone, corev1.LabelTopologyRegion, corev1.LabelInstanceTypeStable,
 	corev1.LabelFailureDomainBetaZone, corev1.LabelFailureDomainBetaRegion, corev1.LabelInstanceType, "beta.kubernetes.io/os", "beta.kubernetes.io/arch"}
 
 const matchLabels = "match a node's labels"
 
-// demand is a label that a pod wants of its node.
-type demand struct {
+// requiredLabel is a node label that a pod requires.
+type requiredLabel struct {
 	field string
 	is    corev1.NodeSelectorRequirement
 }
 
-func (d demand) text() string {
+func (d requiredLabel) text() string {
 	switch {
 	case d.is.Operator == corev1.NodeSelectorOpIn && len(d.is.Values) == 1:
 		return d.is.Key + "=" + d.is.Values[0]
@@ -51,34 +51,33 @@ func (d demand) text() string {
 	return fmt.Sprintf("%s %s (%s)", d.is.Key, d.is.Operator, strings.Join(d.is.Values, ", "))
 }
 
-func (d demand) metBy(n *corev1.Node) bool {
+func (d requiredLabel) metBy(n *corev1.Node) bool {
 	s, err := nodeaffinity.NewNodeSelector(&corev1.NodeSelector{NodeSelectorTerms: []corev1.NodeSelectorTerm{{MatchExpressions: []corev1.NodeSelectorRequirement{d.is}}}})
 	return err != nil || s.Match(n)
 }
 
-// demandsOf are the labels that a pod's node has to have. Of an affinity with several terms, of
-// which one has to fit, none is told.
-func demandsOf(pod *corev1.Pod) []demand {
-	var out []demand
+// requiredLabels lists the node labels that a pod requires. A node affinity with alternative terms adds none.
+func requiredLabels(pod *corev1.Pod) []requiredLabel {
+	var out []requiredLabel
 	for _, key := range slices.Sorted(maps.Keys(pod.Spec.NodeSelector)) {
-		out = append(out, demand{"spec.nodeSelector[" + key + "]", corev1.NodeSelectorRequirement{Key: key, Operator: corev1.NodeSelectorOpIn, Values: []string{pod.Spec.NodeSelector[key]}}})
+		out = append(out, requiredLabel{"spec.nodeSelector[" + key + "]", corev1.NodeSelectorRequirement{Key: key, Operator: corev1.NodeSelectorOpIn, Values: []string{pod.Spec.NodeSelector[key]}}})
 	}
 	if a := pod.Spec.Affinity; a != nil && a.NodeAffinity != nil && a.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution != nil {
 		if terms := a.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution.NodeSelectorTerms; len(terms) == 1 {
 			for _, e := range terms[0].MatchExpressions {
-				out = append(out, demand{"spec.affinity.nodeAffinity.required[" + e.Key + "]", e})
+				out = append(out, requiredLabel{"spec.affinity.nodeAffinity.required[" + e.Key + "]", e})
 			}
 		}
 	}
 	return out
 }
 
-// selectedTainted speaks of the nodes that the pod selects, where each has a taint that keeps it off.
+// selectedTainted explains a pod whose selected nodes all have an untolerated taint.
 func selectedTainted(c *facts.Pod, selected []corev1.Node) (detail, bool) {
 	var first corev1.Taint
 	for i := range selected {
 		taint, barred := facts.UntoleratedTaint(c.Object, &selected[i])
-		if _, passes := troubles[taint.Key]; !barred || passes {
+		if _, passes := conditionTaints[taint.Key]; !barred || passes {
 			return detail{}, false
 		}
 		if i == 0 {
@@ -87,7 +86,7 @@ func selectedTainted(c *facts.Pod, selected []corev1.Node) (detail, bool) {
 	}
 	n := &selected[0]
 	out := detail{reason: untoleratedTaint, key: first.Key, shortFix: "add a toleration", headline: fmt.Sprintf("%s, which it selects, has a taint that it does not tolerate", n.Name),
-		figures: []report.Figure{{Name: "taint", Text: check.Cut(first.ToString(), longestWait/2)}},
+		figures: []report.Figure{{Name: "taint", Text: check.Cut(first.ToString(), maxReasonLength/2)}},
 		because: []report.Evidence{{Source: "api:nodes/" + n.Name, Field: "spec.taints", Value: first.ToString(), Means: "the pod has no toleration for it"}},
 		remedy:  report.Remedy{Summary: fmt.Sprintf("If the pod is meant for it, give its template a toleration for %s; else select another node.", first.Key)}}
 	if len(selected) > 1 {
@@ -97,9 +96,8 @@ func selectedTainted(c *facts.Pod, selected []corev1.Node) (detail, bool) {
 	return out, true
 }
 
-// labelsLacked names the label that no node has of those that the pod demands, and what the
-// nodes have in its place.
-func labelsLacked(c *facts.Pod) (detail, bool) {
+// missingNodeLabel names a required label that no node has, and the values that the nodes have instead.
+func missingNodeLabel(c *facts.Pod) (detail, bool) {
 	nodes, ok := clusterNodes(c)
 	if !ok {
 		return detail{}, false
@@ -107,8 +105,8 @@ func labelsLacked(c *facts.Pod) (detail, bool) {
 	if selected := slices.DeleteFunc(slices.Clone(nodes), func(n corev1.Node) bool { return !facts.Selects(c.Object, &n) }); len(selected) > 0 {
 		return selectedTainted(c, selected) // by now one has them
 	}
-	demands := demandsOf(c.Object)
-	i := slices.IndexFunc(demands, func(d demand) bool {
+	demands := requiredLabels(c.Object)
+	i := slices.IndexFunc(demands, func(d requiredLabel) bool {
 		return !slices.ContainsFunc(nodes, func(n corev1.Node) bool { return d.metBy(&n) })
 	})
 	if i < 0 {
@@ -119,7 +117,7 @@ func labelsLacked(c *facts.Pod) (detail, bool) {
 		for _, d := range demands {
 			texts = append(texts, d.text())
 		}
-		return detail{reason: nodeAffinityMismatch, key: strings.Join(texts, ", "), shortFix: matchLabels, headline: "no node has all the labels that it selects", figures: []report.Figure{{Name: "selector", Text: check.Cut(strings.Join(texts, ", ")+": each is on some node, but no node has all", longestWait/2)}},
+		return detail{reason: nodeAffinityMismatch, key: strings.Join(texts, ", "), shortFix: matchLabels, headline: "no node has all the labels that it selects", figures: []report.Figure{{Name: "selector", Text: check.Cut(strings.Join(texts, ", ")+": each is on some node, but no node has all", maxReasonLength/2)}},
 			because: []report.Evidence{c.PodField("spec.nodeSelector", check.Clip(strings.Join(texts, ", ")), "what its node has to have")},
 			remedy:  report.Remedy{Summary: "Add all of these labels to one node, or remove one from the pod template.", Steps: listLabels(c)}}, true
 	}
@@ -140,22 +138,21 @@ func labelsLacked(c *facts.Pod) (detail, bool) {
 	}
 	out.remedy = labelRemedy(c, nodes, d, has)
 	if len(has) > 0 {
-		out.figures = []report.Figure{{Name: "labels", Text: check.Cut(fmt.Sprintf("nodes have %s: %s", key, strings.Join(has, ", ")), longestWait/2)}}
+		out.figures = []report.Figure{{Name: "labels", Text: check.Cut(fmt.Sprintf("nodes have %s: %s", key, strings.Join(has, ", ")), maxReasonLength/2)}}
 	}
 	return out, true
 }
 
-// labelRemedy is to correct what the pod selects where nodes have the label otherwise, else to
-// give it to one.
-func labelRemedy(c *facts.Pod, nodes []corev1.Node, d demand, has []string) report.Remedy {
+// labelRemedy corrects the pod's selector if nodes have the label with another value, and otherwise labels a node.
+func labelRemedy(c *facts.Pod, nodes []corev1.Node, d requiredLabel, has []string) report.Remedy {
 	key := d.is.Key
-	if now := renamed[key]; now != "" && len(has) == 0 && slices.ContainsFunc(nodes, func(n corev1.Node) bool { _, ok := n.Labels[now]; return ok }) {
+	if now := renamedLabels[key]; now != "" && len(has) == 0 && slices.ContainsFunc(nodes, func(n corev1.Node) bool { _, ok := n.Labels[now]; return ok }) {
 		return report.Remedy{Summary: fmt.Sprintf("Select %s instead, in the pod template: that is what the label is called by now.", now), Steps: change.Inspect("", "get", "nodes", "-L", now)}
 	}
 	switch {
 	case key == corev1.LabelHostname:
 		return report.Remedy{Summary: "Correct the name in the pod template. If that node and its volume are permanently gone, recreate the PVC.", Steps: listNodes(c)}
-	case slices.Contains(ofMachine, key):
+	case slices.Contains(machineLabels, key):
 		return report.Remedy{Summary: fmt.Sprintf("Add a node with %s, or select in the pod template what the nodes have.", d.text()), Steps: listLabels(c)}
 	case len(has) > 0 && len(has) <= 3:
 		return report.Remedy{Summary: fmt.Sprintf("Correct it in the pod template, if a node with %s is meant; else give a node the label.", check.Join(has)), Steps: listLabels(c)}
@@ -164,7 +161,7 @@ func labelRemedy(c *facts.Pod, nodes []corev1.Node, d demand, has []string) repo
 		if len(d.is.Values) > 0 {
 			value = d.is.Values[0]
 		}
-		if pool := madeByPool(nodes); pool != "" {
+		if pool := commonPoolLabel(nodes); pool != "" {
 			return report.Remedy{Summary: fmt.Sprintf("Add the label %s to the node pool (%s) for this pod, so that new nodes get it too, or remove it from the pod template.", d.text(), pool), Steps: listLabels(c)}
 		}
 		if i := slices.IndexFunc(nodes, func(n corev1.Node) bool { _, barred := facts.UntoleratedTaint(c.Object, &n); return !barred }); i >= 0 {
@@ -175,12 +172,11 @@ func labelRemedy(c *facts.Pod, nodes []corev1.Node, d demand, has []string) repo
 	return report.Remedy{Summary: "Correct one of both: the labels of the nodes, or what the pod template selects.", Steps: listLabels(c)}
 }
 
-// poolLabels are on the nodes that a cloud or Karpenter makes: a label that a person gives to one
-// of them goes with it.
+// poolLabels mark nodes that a cloud or Karpenter creates. A label added by hand is lost when such a node is replaced.
 var poolLabels = []string{"karpenter.sh/nodepool", "eks.amazonaws.com/nodegroup", "cloud.google.com/gke-nodepool", "kubernetes.azure.com/agentpool", "agentpool", "doks.digitalocean.com/node-pool"}
 
-// madeByPool names the label of pools where all nodes but those of the control plane have it.
-func madeByPool(nodes []corev1.Node) string {
+// commonPoolLabel returns the node pool label if every worker has one.
+func commonPoolLabel(nodes []corev1.Node) string {
 	for _, label := range poolLabels {
 		with, without := 0, 0
 		for i := range nodes {

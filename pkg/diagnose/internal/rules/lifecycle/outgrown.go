@@ -21,7 +21,7 @@ func quantity(name corev1.ResourceName, v int64) string {
 	return amountText(name, v)
 }
 
-// sized is a quantity with what it is of.
+// sized formats an amount with the name of its resource.
 func sized(name corev1.ResourceName, v int64) string {
 	switch {
 	case name == corev1.ResourceCPU:
@@ -32,13 +32,13 @@ func sized(name corev1.ResourceName, v int64) string {
 	return quantity(name, v) + " " + string(name)
 }
 
-// outgrown speaks of a pod that asks for more of a resource than any node has on which it may be: most is what they have.
-func outgrown(c *facts.Pod, rooms []facts.Fit, name corev1.ResourceName, wants, most int64) (headline, text string, remedy report.Remedy) {
-	asks := "requests " + quantity(name, wants) + askedBy(c, name, wants)
+// exceedsEveryNode explains a pod that requests more of a resource than any eligible node has. most is the largest amount on one.
+func exceedsEveryNode(c *facts.Pod, rooms []facts.Fit, name corev1.ResourceName, wants, most int64) (headline, text string, remedy report.Remedy) {
+	asks := "requests " + quantity(name, wants) + requestBreakdown(c, name, wants)
 	if n, all := unhealthy(rooms, name); n != nil {
-		return "", fmt.Sprintf("%s; %s has %s, and %s can be used", asks, n.Name, quantity(name, all), quantity(name, check.CountedAmount(name, n.Status.Allocatable[name]))), seePlugin(c, n.Name, name)
+		return "", fmt.Sprintf("%s; %s has %s, and %s can be used", asks, n.Name, quantity(name, all), quantity(name, check.CountedAmount(name, n.Status.Allocatable[name]))), inspectDevicePlugin(c, n.Name, name)
 	}
-	if n, why, fix := keptOff(c, name, wants); n != nil {
+	if n, why, fix := ineligibleLargeNode(c, name, wants); n != nil {
 		if facts.IsDevice(name) {
 			headline = check.Cut(fmt.Sprintf("%s, which has %s, %s", n.Name, name, why), check.LongestHeadline)
 		}
@@ -58,14 +58,14 @@ func outgrown(c *facts.Pod, rooms []facts.Fit, name corev1.ResourceName, wants, 
 		return "", text, report.Remedy{Summary: "Take the request for ephemeral-storage out: these kubelets do not count it (before 1.10 only with the feature gate LocalStorageCapacityIsolation, later unless localStorageCapacityIsolation is false)."}
 	}
 	headline = check.Cut(fmt.Sprintf("no eligible node offers %s", name), check.LongestHeadline)
-	if at := pluginWithout(c, rooms, name); at != "" {
-		return headline, fmt.Sprintf("%s; %s offers none, though a device plugin runs there", asks, at), seePlugin(c, at, name)
+	if at := nodeWithIdlePlugin(c, rooms, name); at != "" {
+		return headline, fmt.Sprintf("%s; %s offers none, though a device plugin runs there", asks, at), inspectDevicePlugin(c, at, name)
 	}
 	return headline, text, report.Remedy{Summary: fmt.Sprintf("Add a node with %s, or start what offers it on the nodes (a device plugin).", name)}
 }
 
-// keptOff is a node that has enough of a resource, and what keeps the pod off it. The control plane does not count.
-func keptOff(c *facts.Pod, name corev1.ResourceName, wants int64) (n *corev1.Node, why string, fix report.Remedy) {
+// ineligibleLargeNode returns a worker that has enough of a resource, and why the pod cannot run there.
+func ineligibleLargeNode(c *facts.Pod, name corev1.ResourceName, wants int64) (n *corev1.Node, why string, fix report.Remedy) {
 	nodes, known := clusterNodes(c)
 	if !known {
 		return nil, "", fix
@@ -79,7 +79,7 @@ func keptOff(c *facts.Pod, name corev1.ResourceName, wants int64) (n *corev1.Nod
 			return n, "does not have the labels that it selects", report.Remedy{Summary: fmt.Sprintf("Make the pod template select %s too, or remove its node selector.", n.Name), Steps: listLabels(c)}
 		}
 		taint, barred := facts.UntoleratedTaint(c.Object, n)
-		if state, passes := troubles[taint.Key]; barred && passes {
+		if state, passes := conditionTaints[taint.Key]; barred && passes {
 			return n, state, report.Remedy{Summary: fmt.Sprintf("Check why %s %s: no other node has enough %s.", n.Name, state, name), Steps: change.ExplainNode(n.Name)}
 		}
 		if barred && !strings.HasPrefix(taint.Key, "node-role.kubernetes.io/") {

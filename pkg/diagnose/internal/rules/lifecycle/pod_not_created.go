@@ -16,7 +16,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// Refusal is what the API server last said to a controller that wanted to make a pod.
+// Refusal is the API server's last rejection of a pod that a controller tried to create.
 type Refusal struct {
 	Of      workload.Ref
 	Says    string
@@ -28,8 +28,8 @@ type Refusal struct {
 
 var creationErrors = signatures.Load("pod-creation")
 
-// ofController is what a controller puts before what the API server said.
-var ofController = lazyregexp.New(`^(?:Error creating: |Failed to create new replica set "[^"]{1,253}": |create \w{1,20} \S{1,253}(?: for Pod \S{1,253})? in StatefulSet \S{1,253} failed error: )`)
+// controllerErrorPrefix matches the prefix that a controller adds to the API server's error.
+var controllerErrorPrefix = lazyregexp.New(`^(?:Error creating: |Failed to create new replica set "[^"]{1,253}": |create \w{1,20} \S{1,253}(?: for Pod \S{1,253})? in StatefulSet \S{1,253} failed error: )`)
 
 // webhookService has the namespace of the service behind a webhook.
 var webhookService = regexp.MustCompile(`Post "?https://[a-z0-9-]{1,63}\.([a-z0-9-]{1,63})\.svc`)
@@ -37,12 +37,12 @@ var webhookService = regexp.MustCompile(`Post "?https://[a-z0-9-]{1,63}\.([a-z0-
 // forbidden is what the API server puts before its reason.
 var forbidden = lazyregexp.New(`^\S{1,60} "[^"]{0,253}" is forbidden: `)
 
-const longestSays = 200
+const maxMessageLength = 200
 
-// NotCreated says why a workload does not get its pods.
+// NotCreated explains why a workload's pods are not created.
 func NotCreated(n *facts.Node, r Refusal) report.Finding {
 	subject := report.Subject{Kind: r.Of.Kind.Kind, Namespace: r.Of.Namespace, Name: r.Of.Name}
-	says := ofController().ReplaceAllString(r.Says, "")
+	says := controllerErrorPrefix().ReplaceAllString(r.Says, "")
 	f := report.NewFinding(report.PodNotCreated, report.Proven, subject, fmt.Sprintf("The API server rejects pods of %s: %s.", r.Of, strings.TrimSuffix(check.Clip(says), ".")), r.Because...)
 	cause := diagnosis.Cause{Reason: "FailedCreate", ShortFix: "see the API error", Remedy: report.Remedy{Summary: "Correct what the message names."},
 		Headline: check.Cut(strings.TrimSuffix(forbidden().ReplaceAllString(says, ""), "."), check.LongestHeadline)}
@@ -54,7 +54,7 @@ func NotCreated(n *facts.Node, r Refusal) report.Finding {
 	if r.Wants > 0 {
 		f.Figures = append(f.Figures, report.Figure{Name: "pods", Text: fmt.Sprintf("%d of %d exist", r.Has, r.Wants)})
 	}
-	f.Figures = append(f.Figures, report.FigureMessage.Row(check.Cut(says, longestSays)))
+	f.Figures = append(f.Figures, report.FigureMessage.Row(check.Cut(says, maxMessageLength)))
 	if !r.At.IsZero() {
 		f.Figures = append(f.Figures, report.Figure{Name: "last try", Text: check.Lasted(n.At.Sub(r.At)) + " ago"})
 	}

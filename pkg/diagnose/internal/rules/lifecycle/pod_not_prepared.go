@@ -24,8 +24,8 @@ func init() {
 	podRule(unusual(report.SandboxNotCreated, sandboxNotCreated), report.SandboxNotCreated)
 }
 
-// ofToken is how the volume is called that the API server gives each pod for its service account.
-var ofToken = regexp.MustCompile(`^(?:[a-z0-9.-]+-token-[a-z0-9]{5}|kube-api-access-[a-z0-9]{5})$`)
+// tokenVolumeName matches the name of the injected service account token volume.
+var tokenVolumeName = regexp.MustCompile(`^(?:[a-z0-9.-]+-token-[a-z0-9]{5}|kube-api-access-[a-z0-9]{5})$`)
 
 var (
 	volumeErrors        = signatures.Load("volume")
@@ -42,7 +42,7 @@ func withoutVolumeNames(message string) string {
 }
 
 func volumeNotMounted(c *facts.Pod, w Wait) report.Finding {
-	if w.found != nil { // no event is left, see untoldVolume
+	if w.found != nil { // no event is left, see volumeCauseWithoutEvents
 		d := *w.found
 		d.confidence = report.Likely
 		return w.finding(c, w.Code, d)
@@ -58,7 +58,7 @@ func whyNotMounted(c *facts.Pod, message string) detail {
 	if headline, figures, remedy, held := heldElsewhere(c, message); held {
 		return volumeInUse(headline, figures, remedy)
 	}
-	for _, find := range []func(*facts.Pod, string) (detail, bool){claimNotThere, placedOffVolume, driverNotThere, changesOwner, notReferred} {
+	for _, find := range []func(*facts.Pod, string) (detail, bool){unusableClaim, volumeAffinityConflict, driverNotRunning, applyingFSGroup, missingVolumeReference} {
 		if d, ok := find(c, message); ok {
 			return d
 		}
@@ -86,21 +86,21 @@ func volumeInUse(headline string, figures []report.Figure, remedy report.Remedy)
 	return detail{reason: "VolumeInUse", shortFix: "detach the volume", headline: headline, figures: figures, remedy: remedy}
 }
 
-// unmounted are the volumes of which the kubelet says only that it did not get them in time.
+// unmounted captures the first volume in the kubelet's mount timeout message.
 var unmounted = lazyregexp.New(`(?:unmounted volumes=|list of (?:unmounted|unattached/unmounted) volumes=)\[([^\]\s]{1,100})`)
 
-// waitsForVolume is what to do where nothing tells why a volume is missing, by its kind.
+// waitsForVolume gives advice by the type of the volume, if no message has the cause.
 func waitsForVolume(c *facts.Pod, message string) (headline string, r report.Remedy) {
 	namespace := c.Object.Namespace
 	m := unmounted().FindStringSubmatch(message)
 	if m == nil {
 		if slices.ContainsFunc(c.Object.Spec.Volumes, isClaim) {
-			return "", seesStorage(c, namedVolume(c, message))
+			return "", inspectStorage(c, namedVolume(c, message))
 		}
 		return "", report.Remedy{Summary: "Fix the error in the message, in the pod template or on the node. The kubelet retries."}
 	}
 	name := m[1]
-	if ofToken.MatchString(name) {
+	if tokenVolumeName.MatchString(name) {
 		return "the kubelet does not mount the token of its service account", report.Remedy{
 			Summary: "The kubelet mounts this volume itself. Check its log, or delete the pod to retry.", Steps: nodefix.ReadKubeletLog(c.Node)}
 	}
@@ -111,7 +111,7 @@ func waitsForVolume(c *facts.Pod, message string) (headline string, r report.Rem
 	}
 	switch v := c.Object.Spec.Volumes[i]; {
 	case isClaim(v):
-		if twin := twinOf(c, v, message); twin != "" {
+		if twin := mountedDuplicate(c, v, message); twin != "" {
 			return check.Cut(fmt.Sprintf("its volume %s is the same claim as %s, and not mounted again", name, twin), check.LongestHeadline),
 				report.Remedy{Summary: fmt.Sprintf("Name the claim in one volume of the pod template, and mount that one wherever %s is mounted now.", name)}
 		}
@@ -124,13 +124,13 @@ func waitsForVolume(c *facts.Pod, message string) (headline string, r report.Rem
 		if len(c.PodEvents("SuccessfulAttachVolume")) > 0 && of.claim != nil {
 			headline = check.Cut(fmt.Sprintf("its volume %s is attached, and not mounted in time", name), check.LongestHeadline)
 		}
-		return headline, seesStorage(c, of)
+		return headline, inspectStorage(c, of)
 	case v.ConfigMap != nil:
 		return headline, report.Remedy{Summary: fmt.Sprintf("Check whether ConfigMap %s exists and has the keys that the volume names.", v.ConfigMap.Name), Steps: change.Inspect(namespace, "describe", "configmap/"+v.ConfigMap.Name)}
 	case v.Secret != nil:
 		return headline, report.Remedy{Summary: fmt.Sprintf("Check whether Secret %s exists and has the keys that the volume names.", v.Secret.SecretName), Steps: change.Inspect(namespace, "describe", "secret/"+v.Secret.SecretName)}
 	case v.NFS != nil:
-		return headline, seesNFS(v.NFS)
+		return headline, inspectNFS(v.NFS)
 	case v.CSI != nil:
 		r = nodefix.ShowsPods(c.Node)
 		r.Summary = fmt.Sprintf("Check whether the pod of the storage driver %s runs on the node, and what it logs.", v.CSI.Driver)
@@ -139,9 +139,9 @@ func waitsForVolume(c *facts.Pod, message string) (headline string, r report.Rem
 	return headline, report.Remedy{Summary: "Check the kubelet's log for why the volume is not mounted.", Steps: nodefix.ReadKubeletLog(c.Node)}
 }
 
-// twinOf is another volume of the pod that has the same claim and did get mounted, "" for none: some
-// kubelets mount a claim once in a pod, and wait forever for the second.
-func twinOf(c *facts.Pod, v corev1.Volume, message string) string {
+// mountedDuplicate returns another volume of the pod that uses the same PVC and was mounted, or "". Some kubelets mount a PVC once per pod, and wait
+// forever for the second.
+func mountedDuplicate(c *facts.Pod, v corev1.Volume, message string) string {
 	if v.PersistentVolumeClaim == nil {
 		return ""
 	}
@@ -149,7 +149,8 @@ func twinOf(c *facts.Pod, v corev1.Volume, message string) string {
 	list, _, whole := strings.Cut(list, "]")
 	waits := strings.Fields(list)
 	for _, other := range c.Object.Spec.Volumes {
-		if whole && other.Name != v.Name && other.PersistentVolumeClaim != nil && other.PersistentVolumeClaim.ClaimName == v.PersistentVolumeClaim.ClaimName && !slices.Contains(waits, other.Name) {
+		sameClaim := other.Name != v.Name && other.PersistentVolumeClaim != nil && other.PersistentVolumeClaim.ClaimName == v.PersistentVolumeClaim.ClaimName
+		if whole && sameClaim && !slices.Contains(waits, other.Name) {
 			return other.Name
 		}
 	}
@@ -158,8 +159,8 @@ func twinOf(c *facts.Pod, v corev1.Volume, message string) string {
 
 func isClaim(v corev1.Volume) bool { return v.PersistentVolumeClaim != nil || v.Ephemeral != nil }
 
-// ofNetwork are words of network plugins, and of a runtime that calls one.
-var ofNetwork = regexp.MustCompile(`(?i)network|plugin|\bcni\b`)
+// networkError matches errors that involve a CNI plugin.
+var networkError = regexp.MustCompile(`(?i)network|plugin|\bcni\b`)
 
 func sandboxNotCreated(c *facts.Pod, w Wait) report.Finding {
 	if f, ok := w.limitTooSmall(c, w.Code); ok {
@@ -176,9 +177,9 @@ func sandboxNotCreated(c *facts.Pod, w Wait) report.Finding {
 		return w.finding(c, w.Code, d)
 	}
 	d := whyNoSandbox(c, w)
-	if pod, trouble := c.NetworkPod(); trouble != "" && ofNetwork.MatchString(w.message) {
+	if pod, trouble := c.NetworkPod(); trouble != "" && networkError.MatchString(w.message) {
 		name := pod.Namespace + "/" + pod.Name
-		d.figures = append(d.figures, report.Figure{Name: "plugin", Text: check.Cut(name+" "+trouble, longestWait/2)})
+		d.figures = append(d.figures, report.Figure{Name: "plugin", Text: check.Cut(name+" "+trouble, maxReasonLength/2)})
 		d.because = append(d.because, report.Evidence{Source: "api:pods/" + name, Field: "status.containerStatuses", Value: check.Clip(trouble), Means: "the network plugin's pod on the node"})
 	}
 	return w.finding(c, w.Code, d)
@@ -190,13 +191,13 @@ func whyNoSandbox(c *facts.Pod, w Wait) detail {
 		cause, known = diagnosis.RuntimeCause(c, w.message)
 	}
 	// If the cluster network was set up, an error of "the" network plugin is that of an additional network.
-	if headline, remedy, because, ok := furtherNetwork(c, w); ok && (!known || strings.HasPrefix(string(cause.Reason), "CNI")) {
+	if headline, remedy, because, ok := additionalNetwork(c, w); ok && (!known || strings.HasPrefix(string(cause.Reason), "CNI")) {
 		return detail{reason: "AdditionalNetworkFailed", shortFix: "check the attachment", headline: headline, remedy: remedy, because: because}
 	}
 	switch {
 	case known:
 		return detailOf(cause)
-	case ofNetwork.MatchString(w.message):
+	case networkError.MatchString(w.message):
 		remedy := nodefix.ShowsPods(c.Node)
 		remedy.Summary = fmt.Sprintf("Check that the network plugin runs on %s.", c.Object.Spec.NodeName)
 		return detail{shortFix: "check the network plugin", remedy: remedy}

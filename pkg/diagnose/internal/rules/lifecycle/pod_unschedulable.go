@@ -38,7 +38,7 @@ func waitsForNode(c *facts.Pod) []Wait {
 		first, _, _ := strings.Cut(cond.Message, ". ")
 		w.says = strings.TrimSuffix(first, ".")
 		w.message = withTaints(c, w.says)
-		if says, comes := whatAddsNodes(c); comes && !lacksClaim(w.message) && !madeElsewhere(c, says) {
+		if says, comes := lastAutoscalerEvent(c); comes && !lacksClaim(w.message) && !launchedInOtherZone(c, says) {
 			w.usual = usualForNewNode
 			if says != nil {
 				w.because = append(w.because, facts.EventEvidence(*says, "a new node was expected"))
@@ -80,7 +80,7 @@ func podUnschedulable(c *facts.Pod, w Wait) report.Finding {
 	fs, node := failuresOf(c, w.message), newNodeOf(c, w)
 	d, remedies := whyUnschedulable(c, w, fs, node)
 	if node.says != "" {
-		d.figures = slices.Insert(d.figures, 0, report.Figure{Name: "nodes", Text: check.Cut(node.says, longestWait/2)})
+		d.figures = slices.Insert(d.figures, 0, report.Figure{Name: "nodes", Text: check.Cut(node.says, maxReasonLength/2)})
 	}
 	d.because = slices.Concat(node.because, d.because)
 	f := w.finding(c, w.Code, d)
@@ -92,14 +92,14 @@ func podUnschedulable(c *facts.Pod, w Wait) report.Finding {
 
 // whyUnschedulable is the cause, and the fixes that replace its own if the objects give better ones.
 func whyUnschedulable(c *facts.Pod, w Wait, fs failures, node newNode) (detail, []report.Remedy) {
-	if d, ok := newNodeApart(c); ok { // whatever capacity the other nodes have
+	if d, ok := newNodeInOtherZone(c); ok { // whatever capacity the other nodes have
 		return d.identified("NewNodeInWrongZone", "", "select the volume's zone"), nil
 	}
-	if d, ok := roomIsMade(c); ok {
+	if d, ok := preemptionInProgress(c); ok {
 		return d.identified("WaitingForPreemption", "", "wait for the preemption"), nil
 	}
 	d := fs.cause(c)
-	room := roomOnNodes(c, w.message)
+	room := explainCapacity(c, w.message)
 	d.headline, d.figures, d.because = cmp.Or(room.headline, d.headline), room.figures, room.because
 	remedies := room.remedies
 	if room.fits { // the nodes' own figures contradict the scheduler
@@ -118,7 +118,7 @@ func whyUnschedulable(c *facts.Pod, w Wait, fs failures, node newNode) (detail, 
 	}
 	if selects := selectedLabels(c); selects != "" && len(remedies) == 0 && fs.leads(nodeAffinityMismatch) {
 		d.key = selects
-		d.figures = append(d.figures, report.Figure{Name: "selector", Text: check.Cut(selects, longestWait/2)})
+		d.figures = append(d.figures, report.Figure{Name: "selector", Text: check.Cut(selects, maxReasonLength/2)})
 	}
 	if node.remedy.Summary != "" {
 		remedies = append([]report.Remedy{node.remedy}, remedies...)
@@ -130,7 +130,7 @@ func whyUnschedulable(c *facts.Pod, w Wait, fs failures, node newNode) (detail, 
 // selectedLabels are the labels that the pod requires of its node, or only their keys if it has alternatives.
 func selectedLabels(c *facts.Pod) string {
 	var texts []string
-	for _, d := range demandsOf(c.Object) {
+	for _, d := range requiredLabels(c.Object) {
 		texts = append(texts, d.text())
 	}
 	if len(texts) == 0 {

@@ -12,8 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// portTaken says which pod has the host port that this one wants: a rollout's older pod, which
-// has to end first, or one of another workload.
+// portTaken names the pod that holds the host port: an older pod of the same rollout, or one of another workload.
 func portTaken(c *facts.Pod, rooms []facts.Fit) (f report.Figure, because report.Evidence, remedy report.Remedy, taken bool) {
 	for _, r := range rooms {
 		port, holder := facts.PortConflict(c.Object, r.Pods)
@@ -37,10 +36,11 @@ func portTaken(c *facts.Pod, rooms []facts.Fit) (f report.Figure, because report
 		f.Text = fmt.Sprintf("%s is taken on %s by a pod of the same %s", number, r.Node.Name, ref.Kind.Kind)
 		const hash = appsv1.DefaultDeploymentUniqueLabelKey
 		strategy := map[string]string{"DaemonSet": "updateStrategy", "Deployment": "strategy"}[ref.Kind.Kind]
-		if strategy == "" || strategy == "strategy" && c.Object.Labels[hash] == holder.Labels[hash] {
+		sameDeploymentRevision := strategy == "strategy" && c.Object.Labels[hash] == holder.Labels[hash]
+		if strategy == "" || sameDeploymentRevision {
 			return f, because, report.Remedy{Summary: "Each node can have only one such pod: add a node, or have fewer of them."}, true
 		}
-		return f, because, endsOldFirst(ref), true
+		return f, because, terminateOldPodsFirst(ref), true
 	}
 	return f, because, remedy, false
 }

@@ -56,10 +56,10 @@ func TestRoomByNowHeedsPorts(t *testing.T) {
 		return facts.SchedulerFit(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}, Status: corev1.NodeStatus{Allocatable: corev1.ResourceList{corev1.ResourcePods: resource.MustParse("9")}}}, running)
 	}
 	c := &facts.Pod{Object: pod("a")}
-	if at := roomByNow(c, []facts.Fit{with("n1", pod("b"))}); at != "" {
+	if at := nodeThatFitsNow(c, []facts.Fit{with("n1", pod("b"))}); at != "" {
 		t.Error(at)
 	}
-	if at := roomByNow(c, []facts.Fit{with("n1", pod("b")), with("n2")}); at != "n2" {
+	if at := nodeThatFitsNow(c, []facts.Fit{with("n1", pod("b")), with("n2")}); at != "n2" {
 		t.Error(at)
 	}
 }

@@ -20,19 +20,19 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// lacking is a resource of which the scheduler found too little on nodes.
-var lacking = regexp.MustCompile(`\bInsufficient ([A-Za-z0-9](?:[A-Za-z0-9./-]*[A-Za-z0-9])?)`)
+// insufficientResource captures the resource in the scheduler's "Insufficient" reason.
+var insufficientResource = regexp.MustCompile(`\bInsufficient ([A-Za-z0-9](?:[A-Za-z0-9./-]*[A-Za-z0-9])?)`)
 
-// unnamed are the words of schedulers that do not say of which resource there is too little.
-var unnamed = regexp.MustCompile(`resource fit failed|PodFitsResources|didn't have enough resource`)
+// unnamedResource matches old schedulers' messages that do not name the insufficient resource.
+var unnamedResource = regexp.MustCompile(`resource fit failed|PodFitsResources|didn't have enough resource`)
 
-// lackingOf are the resources that the message names, or all that the pod requests where it names none.
-func lackingOf(c *facts.Pod, message string) []corev1.ResourceName {
+// namedResources are the resources that the message names, or all that the pod requests where it names none.
+func namedResources(c *facts.Pod, message string) []corev1.ResourceName {
 	var out []corev1.ResourceName
-	for _, m := range lacking.FindAllStringSubmatch(message, -1) {
+	for _, m := range insufficientResource.FindAllStringSubmatch(message, -1) {
 		out = append(out, corev1.ResourceName(m[1]))
 	}
-	if len(out) == 0 && unnamed.MatchString(message) {
+	if len(out) == 0 && unnamedResource.MatchString(message) {
 		return slices.Sorted(maps.Keys(requestsOf(c.Object)))
 	}
 	return out
@@ -50,15 +50,14 @@ type capacity struct {
 	never corev1.ResourceName
 }
 
-// mostFigures is how many of them an answer takes beside the scheduler's words.
-const mostFigures = 3
+// maxFigures is the number of figures shown in addition to the scheduler's message.
+const maxFigures = 3
 
-// roomOnNodes shows by the nodes' own figures why the scheduler found no room for a pod,
-// and what would help. Nodes that the pod's selector, affinity or tolerations rule out do
-// not count. Nothing comes where the nodes or their pods are not known.
-func roomOnNodes(c *facts.Pod, message string) capacity {
+// explainCapacity uses allocatable and requests to show why the pod fits no eligible node, and what would help. It is empty if the nodes or
+// their pods were not read.
+func explainCapacity(c *facts.Pod, message string) capacity {
 	fs := failuresOf(c, message)
-	rooms, states := roomsFor(c)
+	rooms, states := eligibleNodes(c)
 	if slices.ContainsFunc(fs.list, func(f failure) bool { return f.rank == incidental }) {
 		states = slices.DeleteFunc(states, func(s nodeState) bool { return s.taint.Key == corev1.TaintNodeUnschedulable })
 	}
@@ -72,7 +71,7 @@ func roomOnNodes(c *facts.Pod, message string) capacity {
 			figures, because, remedies = append(figures, f), append(because, e), append(remedies, r)
 		}
 	}
-	all := allNamespaces(c) // else only what a whole node has tells
+	all := allNamespaces(c) // otherwise only allocatable is reliable
 	if !all && !knowsNodesOf(c, message) {
 		return capacity{figures: figures, because: because, remedies: remedies}
 	}
@@ -81,24 +80,25 @@ func roomOnNodes(c *facts.Pod, message string) capacity {
 			most := r.Node.Status.Allocatable[corev1.ResourcePods]
 			figures = append(figures, report.Figure{Name: "pods", Text: fmt.Sprintf("%s has %d of %d", r.Node.Name, len(r.Pods), most.Value())})
 			because = append(because, report.Evidence{Source: "api:nodes/" + r.Node.Name, Field: "status.allocatable.pods", Value: most.String(), Means: fmt.Sprintf("it has %s", check.Plural(len(r.Pods), "pod"))})
-			remedies = append(remedies, report.Remedy{Summary: morePods(c, r.Node)})
+			remedies = append(remedies, report.Remedy{Summary: raiseMaxPods(c, r.Node)})
 		}
 	}
-	for _, name := range lackingOf(c, message) {
-		if name == corev1.ResourcePods || len(figures) >= mostFigures {
+	for _, name := range namedResources(c, message) {
+		if name == corev1.ResourcePods || len(figures) >= maxFigures {
 			continue
 		}
-		h, f, e, r := lackOf(c, rooms, name, all)
+		h, f, e, r := shortfall(c, rooms, name, all)
 		headline = cmp.Or(headline, h)
-		if most := mostWhenEmpty(rooms, name); most > 0 && check.CountedAmount(name, requestsOf(c.Object)[name]) > most {
+		if most := maxFreeIfEmpty(rooms, name); most > 0 && check.CountedAmount(name, requestsOf(c.Object)[name]) > most {
 			never = cmp.Or(never, name)
 		}
-		if len(f) > 1 && (len(figures) > 0 || len(lackingOf(c, message)) > 1) {
-			f = f[:1] // of several resources what is lacked is enough
+		if len(f) > 1 && (len(figures) > 0 || len(namedResources(c, message)) > 1) {
+			f = f[:1] // with several resources, show only the shortfall
 		}
 		figures, because, remedies = append(figures, f...), append(because, e...), append(remedies, r...)
 	}
-	if at := roomByNow(c, rooms); all && len(remedies) == 0 && at != "" && toldByNodes(fs) {
+	onlyStaleReasons := len(remedies) == 0 && verifiableFromNodes(fs)
+	if at := nodeThatFitsNow(c, rooms); all && onlyStaleReasons && at != "" {
 		fits = true
 		because = append(because, report.Evidence{Source: "api:nodes/" + at, Field: "status.allocatable", Value: "enough", Means: "less what its pods request"})
 		figures = append(figures, report.Figure{Name: "note", Text: fmt.Sprintf("by pod requests, %s has enough free capacity", at)})
@@ -116,7 +116,7 @@ type nodeState struct {
 // describeStates names the first nodes that accept no pods, with a fix if their state is the cause.
 func describeStates(c *facts.Pod, fs failures, states []nodeState) (figures []report.Figure, because []report.Evidence, remedies []report.Remedy) {
 	for _, s := range states[:min(2, len(states))] {
-		text := s.node + " " + troubles[s.taint.Key]
+		text := s.node + " " + conditionTaints[s.taint.Key]
 		figures = append(figures, report.Figure{Name: "node", Text: text})
 		because = append(because, report.Evidence{Source: "api:nodes/" + s.node, Field: "spec.taints", Value: s.taint.ToString(), Means: text})
 		switch {
@@ -127,8 +127,8 @@ func describeStates(c *facts.Pod, fs failures, states []nodeState) (figures []re
 			remedies = []report.Remedy{{Summary: fmt.Sprintf("Check why the kubelet of %s does not respond, or replace the node.", s.node), Steps: change.ExplainNode(s.node)}}
 		case s.taint.Key == corev1.TaintNodeNotReady:
 			remedies = []report.Remedy{{Summary: fmt.Sprintf("Wait for node %s, or see why it is not ready.", s.node), Steps: change.ExplainNode(s.node)}}
-			if said := saidOfReady(c, s.node); said != "" {
-				figures = append(figures, report.Figure{Name: "kubelet", Text: check.Cut(said, longestWait/2)})
+			if said := notReadyMessage(c, s.node); said != "" {
+				figures = append(figures, report.Figure{Name: "kubelet", Text: check.Cut(said, maxReasonLength/2)})
 				if withoutNetwork.MatchString(said) {
 					remedies[0].Summary = "Install a network plugin, or see why its pods do not run: until then no node is ready."
 				}
@@ -138,11 +138,11 @@ func describeStates(c *facts.Pod, fs failures, states []nodeState) (figures []re
 	return figures, because, remedies
 }
 
-// withoutNetwork are words for a node on which no network plugin works.
+// withoutNetwork matches the Ready message of a node without a working CNI plugin.
 var withoutNetwork = regexp.MustCompile(`NetworkPluginNotReady|cni config uninitialized|cni plugin not initialized`)
 
-// saidOfReady is why a node is not ready, in its kubelet's words.
-func saidOfReady(c *facts.Pod, name string) string {
+// notReadyMessage returns the kubelet's reason why a node is NotReady.
+func notReadyMessage(c *facts.Pod, name string) string {
 	node, err := c.Snap.NodeNamed(name)
 	if err != nil || node == nil {
 		return ""
@@ -155,8 +155,8 @@ func saidOfReady(c *facts.Pod, name string) string {
 	return ""
 }
 
-// morePods is how a node gets to take more pods, by who made it.
-func morePods(c *facts.Pod, n *corev1.Node) string {
+// raiseMaxPods explains how to raise maxPods on the node's platform.
+func raiseMaxPods(c *facts.Pod, n *corev1.Node) string {
 	has := func(label string) bool { _, ok := n.Labels[label]; return ok }
 	version := n.Status.NodeInfo.KubeletVersion
 	room, raise := fmt.Sprintf("Remove pods from %s, or add a node. ", n.Name), "Or raise maxPods in the kubelet's configuration and restart the kubelet."
@@ -176,14 +176,13 @@ func morePods(c *facts.Pod, n *corev1.Node) string {
 	return room + raise
 }
 
-// toldByNodes says whether all reasons of the scheduler are such as the nodes' own figures,
-// labels and taints tell: of the others it is not known whether they still hold.
-func toldByNodes(fs failures) bool {
+// verifiableFromNodes reports whether every reason of the scheduler can be checked again from the nodes' resources, labels and taints.
+func verifiableFromNodes(fs failures) bool {
 	return len(fs.list) > 0 && !fs.unknown && !slices.ContainsFunc(fs.list, func(f failure) bool { return f.Values["checkable"] == "" })
 }
 
-// roomByNow is a node that passes the scheduler's filters, "" if none does.
-func roomByNow(c *facts.Pod, rooms []facts.Fit) string {
+// nodeThatFitsNow is a node that passes the scheduler's filters, "" if none does.
+func nodeThatFitsNow(c *facts.Pod, rooms []facts.Fit) string {
 	for _, r := range rooms {
 		if len(facts.Filter(c.Object, r)) == 0 {
 			return r.Node.Name
@@ -192,17 +191,17 @@ func roomByNow(c *facts.Pod, rooms []facts.Fit) string {
 	return ""
 }
 
-// roomOnEmpty is a node that would take the pod if it ran only its daemons.
-func roomOnEmpty(c *facts.Pod) string {
-	rooms, _ := roomsFor(c)
+// nodeThatFitsIfEmpty is a node that would take the pod if it ran only its daemons.
+func nodeThatFitsIfEmpty(c *facts.Pod) string {
+	rooms, _ := eligibleNodes(c)
 	for i, r := range rooms {
 		rooms[i] = r.Emptied()
 	}
-	return roomByNow(c, rooms)
+	return nodeThatFitsNow(c, rooms)
 }
 
-// troubles are the taints that a node gets for its own state, and what they say of it.
-var troubles = map[string]string{
+// conditionTaints describes the taints that mirror node conditions.
+var conditionTaints = map[string]string{
 	corev1.TaintNodeMemoryPressure:     "has MemoryPressure",
 	corev1.TaintNodeDiskPressure:       "has DiskPressure",
 	corev1.TaintNodePIDPressure:        "has PIDPressure",
@@ -212,9 +211,8 @@ var troubles = map[string]string{
 	corev1.TaintNodeNetworkUnavailable: "has no network yet",
 }
 
-// roomsFor are the nodes that the pod may be on by all but their room, with the pods that are
-// known. states are why other nodes take no pods at all.
-func roomsFor(c *facts.Pod) (out []facts.Fit, states []nodeState) {
+// eligibleNodes returns the nodes that are eligible except for resources, with their known pods. states are the nodes that accept no pods.
+func eligibleNodes(c *facts.Pod) (out []facts.Fit, states []nodeState) {
 	nodes, err := c.Snap.Nodes()
 	if err != nil || c.Snap.Partial("cluster/nodes.json") != nil || c.Snap.Partial("cluster/pods.json") != nil {
 		return nil, nil
@@ -225,7 +223,7 @@ func roomsFor(c *facts.Pod) (out []facts.Fit, states []nodeState) {
 			continue
 		}
 		if taint, barred := facts.UntoleratedTaint(c.Object, n); barred {
-			if _, ok := troubles[taint.Key]; ok {
+			if _, ok := conditionTaints[taint.Key]; ok {
 				states = append(states, nodeState{n.Name, taint})
 			}
 			continue
@@ -239,7 +237,7 @@ func roomsFor(c *facts.Pod) (out []facts.Fit, states []nodeState) {
 	return out, states
 }
 
-// allNamespaces says whether the pods seem to be those of the whole cluster: a bundle made
+// allNamespaces reports whether the pods seem to be those of the whole cluster: a bundle made
 // by hand may have those of one namespace, whose sums would say too little.
 func allNamespaces(c *facts.Pod) bool {
 	pods, err := c.Snap.Pods()
@@ -248,16 +246,17 @@ func allNamespaces(c *facts.Pod) bool {
 	})
 }
 
-// knowsNodesOf says whether as many nodes are known as the scheduler looked at: "0/3 nodes are available".
+// knowsNodesOf reports whether the snapshot has as many nodes as the scheduler counted in "0/3 nodes are available".
 func knowsNodesOf(c *facts.Pod, message string) bool {
 	nodes, err := c.Snap.Nodes()
 	count, ok := strings.CutPrefix(message, "0/")
 	count, _, _ = strings.Cut(count, " ")
 	n, errCount := strconv.Atoi(count)
-	return err == nil && ok && errCount == nil && n == len(nodes)
+	counted := ok && errCount == nil
+	return err == nil && counted && n == len(nodes)
 }
 
-// fullest is the node that has least places for pods; false where it has one.
+// fullest returns the node with the fewest free pod slots, or false if it has a free one.
 func fullest(rooms []facts.Fit) (facts.Fit, bool) {
 	left := func(r facts.Fit) int64 {
 		q := r.Node.Status.Allocatable[corev1.ResourcePods]
@@ -267,9 +266,9 @@ func fullest(rooms []facts.Fit) (facts.Fit, bool) {
 	return r, left(r) <= 0
 }
 
-// mostWhenEmpty is the most of a resource that a node has left after its daemons. Where those use all of it, they are
+// maxFreeIfEmpty is the most of a resource that a node has left after its daemons. Where those use all of it, they are
 // what has to change, so the allocatable counts.
-func mostWhenEmpty(rooms []facts.Fit, name corev1.ResourceName) int64 {
+func maxFreeIfEmpty(rooms []facts.Fit, name corev1.ResourceName) int64 {
 	var left, allocatable int64
 	for _, r := range rooms {
 		left, allocatable = max(left, r.Emptied().Free(name)), max(allocatable, r.Allocatable(name))
@@ -277,16 +276,17 @@ func mostWhenEmpty(rooms []facts.Fit, name corev1.ResourceName) int64 {
 	return cmp.Or(left, allocatable)
 }
 
-// lackOf compares what the pod asks for with the most that a node has, and has free if all pods are known.
-func lackOf(c *facts.Pod, rooms []facts.Fit, name corev1.ResourceName, all bool) (headline string, figures []report.Figure, because []report.Evidence, remedies []report.Remedy) {
+// shortfall compares the pod's request with the largest allocatable, and with the most that is free if all pods are known.
+func shortfall(c *facts.Pod, rooms []facts.Fit, name corev1.ResourceName, all bool) (headline string, figures []report.Figure, because []report.Evidence, remedies []report.Remedy) {
 	wants := check.CountedAmount(name, requestsOf(c.Object)[name])
 	freest := slices.MaxFunc(rooms, func(a, b facts.Fit) int { return cmp.Compare(a.Free(name), b.Free(name)) })
-	most, free := mostWhenEmpty(rooms, name), max(freest.Free(name), 0)
-	if wants == 0 || free >= wants || !all && wants <= most {
+	most, free := maxFreeIfEmpty(rooms, name), max(freest.Free(name), 0)
+	mayFit := free >= wants || (!all && wants <= most)
+	if wants == 0 || mayFit {
 		return "", nil, nil, nil // by now there is room, or another check rules these nodes out
 	}
 	amount := func(v int64) string { return quantity(name, v) }
-	figure := report.Figure{Name: shortName(name), Text: fmt.Sprintf("requests %s%s; at most %s is free, on %s", amount(wants), askedBy(c, name, wants), amount(free), freest.Node.Name)}
+	figure := report.Figure{Name: shortName(name), Text: fmt.Sprintf("requests %s%s; at most %s is free, on %s", amount(wants), requestBreakdown(c, name, wants), amount(free), freest.Node.Name)}
 	because = []report.Evidence{
 		c.PodField("requests."+string(name), amount(wants), "as the scheduler counts the pod"),
 		{Source: "api:nodes/" + freest.Node.Name, Field: "status.allocatable." + string(name), Value: amount(check.CountedAmount(name, freest.Node.Status.Allocatable[name])), Means: fmt.Sprintf("its pods request %s", amount(freest.Used[name]))},
@@ -300,7 +300,7 @@ func lackOf(c *facts.Pod, rooms []facts.Fit, name corev1.ResourceName, all bool)
 		remedy = report.Remedy{Summary: fmt.Sprintf("Give its containers requests of their own: without one they get that of the namespace's LimitRange. At most %s of %s would fit.", amount(free), name),
 			Steps: change.Inspect(c.Object.Namespace, "describe", "limitranges")}
 	}
-	if waits, asks := resizeThatWaits(c, freest.Node.Name, name); waits != "" {
+	if waits, asks := pendingResize(c, freest.Node.Name, name); waits != "" {
 		figure.Text += fmt.Sprintf(", where a resize of %s to %s is pending and already counts", waits, asks)
 		remedy.Summary = fmt.Sprintf("Revert or lower the resize of %s. The scheduler counts the new request although it was not granted.", waits)
 	}
@@ -308,19 +308,18 @@ func lackOf(c *facts.Pod, rooms []facts.Fit, name corev1.ResourceName, all bool)
 		remedy.Summary = fmt.Sprintf("Free capacity on %s, or raise the DaemonSet's priorityClassName so that the scheduler preempts other pods.", freest.Node.Name)
 	}
 	if wants > most {
-		headline, figure.Text, remedy = outgrown(c, rooms, name, wants, most)
+		headline, figure.Text, remedy = exceedsEveryNode(c, rooms, name, wants, most)
 		return headline, []report.Figure{figure}, because, []report.Remedy{remedy}
 	}
 	figures = []report.Figure{figure}
-	if taken, ok := takenBy(freest, name); ok {
+	if taken, ok := largestRequests(freest, name); ok {
 		figures = append(figures, taken)
 	}
 	return headline, figures, because, []report.Remedy{remedy}
 }
 
-// resizeThatWaits is a pod of the node that asks for more than it has, and the kubelet has not
-// granted it.
-func resizeThatWaits(c *facts.Pod, node string, name corev1.ResourceName) (pod, asks string) {
+// pendingResize returns a pod on the node with a pending in-place resize.
+func pendingResize(c *facts.Pod, node string, name corev1.ResourceName) (pod, asks string) {
 	pods, _ := c.Snap.PodsOf(node)
 	for i := range pods {
 		p := &pods[i]
@@ -334,14 +333,14 @@ func resizeThatWaits(c *facts.Pod, node string, name corev1.ResourceName) (pod, 
 	return "", ""
 }
 
-// seePlugin leads to what offers a resource on a node.
-func seePlugin(c *facts.Pod, node string, name corev1.ResourceName) report.Remedy {
+// inspectDevicePlugin is the advice to inspect the device plugin of a resource on a node.
+func inspectDevicePlugin(c *facts.Pod, node string, name corev1.ResourceName) report.Remedy {
 	pods, _ := c.Snap.PodsOf(node)
 	return nodefix.SeeDevicePlugin(node, pods, name)
 }
 
-// pluginWithout is a node on which the resource's device plugin runs and offers nothing.
-func pluginWithout(c *facts.Pod, rooms []facts.Fit, name corev1.ResourceName) string {
+// nodeWithIdlePlugin is a node on which the resource's device plugin runs and offers nothing.
+func nodeWithIdlePlugin(c *facts.Pod, rooms []facts.Fit, name corev1.ResourceName) string {
 	for _, r := range rooms {
 		if pods, err := c.Snap.PodsOf(r.Node.Name); err == nil && facts.IsDevice(name) && facts.DevicePlugin(pods, name) != nil {
 			return r.Node.Name
@@ -370,7 +369,7 @@ func amountText(name corev1.ResourceName, v int64) string {
 	return fmt.Sprint(v)
 }
 
-// unhealthy is the node with most devices that it cannot give to pods, and how many it has.
+// unhealthy returns the node with the most unhealthy devices, and its total of devices.
 func unhealthy(rooms []facts.Fit, name corev1.ResourceName) (node *corev1.Node, all int64) {
 	for _, r := range rooms {
 		has := check.CountedAmount(name, r.Node.Status.Capacity[name])

@@ -82,7 +82,7 @@ func TestRoomOnNodes(t *testing.T) {
 			b.Object().Status.Allocatable[corev1.ResourcePods] = resource.MustParse("110")
 			c.edit(b)
 			n := facts.NewNode(b.Open(), "", time.Time{})
-			got := roomOnNodes(facts.NewPod(n, b.Pod()), c.message)
+			got := explainCapacity(facts.NewPod(n, b.Pod()), c.message)
 			check.Spell([]report.Finding{{Remedies: got.remedies}})
 			figures, because, remedies := got.figures, got.because, got.remedies
 			said, _ := json.Marshal([]any{figures, remedies})

@@ -12,7 +12,7 @@ var PodRules []check.Rule[*facts.Pod]
 // podRule registers a rule, from its own file.
 var podRule = check.Registry(&PodRules)
 
-// unusual asks a rule about each wait of its code that is longer than a healthy pod's.
+// unusual runs a rule on each wait of its code that lasts longer than a healthy pod's.
 func unusual(code report.Code, rule func(*facts.Pod, Wait) report.Finding) func(*facts.Pod) []report.Finding {
 	return func(c *facts.Pod) []report.Finding {
 		var out []report.Finding

@@ -10,13 +10,13 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// gate is a scheduling gate that is known by who sets it, and takes it away.
+// gate is a well-known scheduling gate.
 type gate struct {
-	// name is the whole of it, or a domain with its slash.
+	// name is the full name, or a prefix that ends in a slash.
 	name     string
 	waits    string // a clause of its own
 	fix      string
-	resource string // whose objects in the pod's namespace tell more
+	resource string // the objects to inspect in the pod's namespace
 }
 
 var gates = []gate{
@@ -28,7 +28,7 @@ var gates = []gate{
 	{"networking.gke.io/", "GKE has not prepared its network yet", "Check the pod's events.", ""},
 }
 
-// gated says who keeps the scheduler from a pod, and where to see why.
+// gated names the controller behind a scheduling gate, and where to see its reason.
 func gated(c *facts.Pod, name string) (message string, remedy report.Remedy) {
 	for _, g := range gates {
 		if name != g.name && !(strings.HasSuffix(g.name, "/") && strings.HasPrefix(name, g.name)) {

@@ -22,7 +22,8 @@ func stillWaiting(c *facts.Pod, findings []report.Finding) []report.Finding {
 		return findings
 	}
 	for _, w := range WaitsOf(c) {
-		if w.Unusual(c) || c.Only != "" && w.Container != "" && c.Only != w.Container {
+		otherContainer := c.Only != "" && w.Container != "" && c.Only != w.Container
+		if w.Unusual(c) || otherContainer {
 			continue
 		}
 		f := w.Finding(c, report.EvidenceMissing)

@@ -16,17 +16,17 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// domain is a place over which a pod's like are spread: a zone or a node.
+// domain is a topology domain, such as a zone or a node.
 type domain struct {
 	pods  int
 	nodes []*corev1.Node
-	// open says that a node of it has no taint that the pod does not tolerate.
+	// open is set if the pod is eligible for one of its nodes.
 	open bool
 }
 
 // spreadOver counts the pods of a topology spread constraint by domain, as the scheduler does:
 // nodes that the pod does not select are left out, and tainted ones are not unless it says so.
-func spreadOver(c *facts.Pod, s *corev1.TopologySpreadConstraint, nodes []corev1.Node, others []placed) map[string]*domain {
+func spreadOver(c *facts.Pod, s *corev1.TopologySpreadConstraint, nodes []corev1.Node, others []scheduledPod) map[string]*domain {
 	selector, err := metav1.LabelSelectorAsSelector(s.LabelSelector)
 	if err != nil {
 		return nil
@@ -39,14 +39,19 @@ func spreadOver(c *facts.Pod, s *corev1.TopologySpreadConstraint, nodes []corev1
 		}
 	}
 	honors := func(policy *corev1.NodeInclusionPolicy, usual corev1.NodeInclusionPolicy) bool {
-		return policy == nil && usual == corev1.NodeInclusionPolicyHonor || policy != nil && *policy == corev1.NodeInclusionPolicyHonor
+		if policy != nil {
+			return *policy == corev1.NodeInclusionPolicyHonor
+		}
+		return usual == corev1.NodeInclusionPolicyHonor
 	}
 	out := map[string]*domain{}
 	for i := range nodes {
 		n := &nodes[i]
 		value, ok := n.Labels[s.TopologyKey]
 		_, barred := facts.UntoleratedTaint(c.Object, n)
-		if !ok || honors(s.NodeAffinityPolicy, corev1.NodeInclusionPolicyHonor) && !facts.Selects(c.Object, n) || honors(s.NodeTaintsPolicy, corev1.NodeInclusionPolicyIgnore) && barred {
+		excludedByAffinity := honors(s.NodeAffinityPolicy, corev1.NodeInclusionPolicyHonor) && !facts.Selects(c.Object, n)
+		excludedByTaint := honors(s.NodeTaintsPolicy, corev1.NodeInclusionPolicyIgnore) && barred
+		if !ok || excludedByAffinity || excludedByTaint {
 			continue
 		}
 		d := out[value]
@@ -56,7 +61,8 @@ func spreadOver(c *facts.Pod, s *corev1.TopologySpreadConstraint, nodes []corev1
 		}
 		d.nodes, d.open = append(d.nodes, n), d.open || facts.Eligible(c.Object, n)
 		for _, o := range others {
-			if o.node == n && o.pod.Namespace == c.Object.Namespace && o.pod.DeletionTimestamp == nil && selector.Matches(labels.Set(o.pod.Labels)) {
+			counted := o.pod.Namespace == c.Object.Namespace && o.pod.DeletionTimestamp == nil
+			if o.node == n && counted && selector.Matches(labels.Set(o.pod.Labels)) {
 				d.pods++
 			}
 		}
@@ -64,14 +70,13 @@ func spreadOver(c *facts.Pod, s *corev1.TopologySpreadConstraint, nodes []corev1
 	return out
 }
 
-// unevenSpread counts the pods of the constraint that keeps this one off most nodes, and names the
-// only places where it may be.
+// unevenSpread counts the pods per domain for the constraint that excludes the most nodes, and names the domains that remain.
 func unevenSpread(c *facts.Pod) (detail, bool) {
 	nodes, ok := clusterNodes(c)
 	if !ok || c.Snap.Partial("cluster/pods.json") != nil {
 		return detail{}, false
 	}
-	others := placedPods(c, nodes)
+	others := scheduledPods(c, nodes)
 	for i := range c.Object.Spec.TopologySpreadConstraints {
 		s := &c.Object.Spec.TopologySpreadConstraints[i]
 		domains := spreadOver(c, s, nodes, others)
@@ -114,14 +119,14 @@ func spreadDetail(c *facts.Pod, s *corev1.TopologySpreadConstraint, counts, may 
 	}
 	where := names(may, 2)
 	d := detail{
-		figures: []report.Figure{{Name: "spread", Text: check.Cut(fmt.Sprintf("%s; maxSkew %d", strings.Join(counts, ", "), s.MaxSkew), longestWait/2)}},
+		figures: []report.Figure{{Name: "spread", Text: check.Cut(fmt.Sprintf("%s; maxSkew %d", strings.Join(counts, ", "), s.MaxSkew), maxReasonLength/2)}},
 		because: []report.Evidence{c.PodField("spec.topologySpreadConstraints["+s.TopologyKey+"]", fmt.Sprintf("maxSkew %d", s.MaxSkew), "pods by "+s.TopologyKey+": "+strings.Join(counts, ", "))},
 	}
 	switch {
 	case len(may) == 0:
 		d.remedy = report.Remedy{Summary: fmt.Sprintf("Its spread wants more places (minDomains): add a node with another %s, or set whenUnsatisfiable to ScheduleAnyway.", s.TopologyKey)}
 	case !open:
-		// Tainted nodes count as places with no such pod, though it cannot go there.
+		// Tainted nodes count as empty domains, although the pod cannot run there.
 		d.headline = fmt.Sprintf("topology spread requires %s, whose taints it does not tolerate", where)
 		d.remedy = report.Remedy{Summary: "Set nodeTaintsPolicy: Honor in its topology spread constraint, so that nodes whose taints it does not tolerate no longer count (Kubernetes 1.26 on)."}
 	default:

@@ -17,21 +17,21 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// What a kubelet says of a claim that it cannot use, of a pod that came to its node without the scheduler or before it was so.
+// The kubelet's errors about an unusable PVC, for a pod that bypassed the scheduler or whose PVC changed later.
 var (
 	noClaim     = lazyregexp.New(`persistentvolumeclaims? "([^"]{1,253})" not found`)
 	claimFree   = regexp.MustCompile(`PVC (?:is not bound|has empty pvc\.Spec\.VolumeName)|is not bound yet`)
 	notItsOwner = lazyregexp.New(`PVC \S*?([^/\s]{1,253}) was not created for pod`)
 )
 
-// claimNotThere says that the pod's claim is gone, has no volume, is another's, or is in use.
-func claimNotThere(c *facts.Pod, message string) (detail, bool) {
+// unusableClaim explains a PVC that is missing, unbound, owned by another pod or in use.
+func unusableClaim(c *facts.Pod, message string) (detail, bool) {
 	namespace := c.Object.Namespace
-	if ofOnePod.MatchString(message) {
-		return usedByOne(c)
+	if readWriteOncePodError.MatchString(message) {
+		return readWriteOncePodHolder(c)
 	}
 	if m := noClaim().FindStringSubmatch(message); m != nil {
-		d, ok := claimOfSet(c)
+		d, ok := deletedStatefulSetClaim(c)
 		if !ok {
 			d.remedy = report.Remedy{Summary: "Create it, or correct its name in the pod template. These are there:", Steps: listClaims(c)}
 		}
@@ -59,12 +59,12 @@ func orUnbound(d detail) detail {
 	return d
 }
 
-var ofPlace = regexp.MustCompile(`no matching NodeSelectorTerms|NodeAffinity check failed`)
+var volumeAffinityError = regexp.MustCompile(`no matching NodeSelectorTerms|NodeAffinity check failed`)
 
-// placedOffVolume tells of a pod on a node that does not reach its volume: no scheduler puts it there.
-func placedOffVolume(c *facts.Pod, message string) (detail, bool) {
+// volumeAffinityConflict explains a pod that bypassed the scheduler, on a node outside its volume's node affinity.
+func volumeAffinityConflict(c *facts.Pod, message string) (detail, bool) {
 	of := namedVolume(c, message)
-	if !ofPlace.MatchString(message) || of.stored == nil || c.Node.Object == nil {
+	if !volumeAffinityError.MatchString(message) || of.stored == nil || c.Node.Object == nil {
 		return detail{}, false
 	}
 	key, values := placeOf(of.stored)
@@ -87,31 +87,31 @@ func placedOffVolume(c *facts.Pod, message string) (detail, bool) {
 	return d, true
 }
 
-// changing is the event with which a kubelet says that it still gives the files of a volume to the pod's fsGroup.
-const changing = "VolumePermissionChangeInProgress"
+// fsGroupInProgress is the reason of the event that the kubelet emits while it applies fsGroup to a volume.
+const fsGroupInProgress = "VolumePermissionChangeInProgress"
 
-// changesOwner tells of a volume with so many files that the change of their owner takes longer than the kubelet waits.
-func changesOwner(c *facts.Pod, _ string) (detail, bool) {
-	events := c.PodEvents(changing)
+// applyingFSGroup explains a volume with so many files that applying fsGroup exceeds the mount timeout.
+func applyingFSGroup(c *facts.Pod, _ string) (detail, bool) {
+	events := c.PodEvents(fsGroupInProgress)
 	if len(events) == 0 || c.At.Sub(facts.LastSeen(events[len(events)-1])) > usualForWork {
 		return detail{}, false
 	}
-	return detail{reason: changing, shortFix: "set fsGroupChangePolicy", headline: "the kubelet still changes the owner of all files on its volume",
+	return detail{reason: fsGroupInProgress, shortFix: "set fsGroupChangePolicy", headline: "the kubelet still changes the owner of all files on its volume",
 		because: []report.Evidence{facts.EventEvidence(events[len(events)-1], "it gives them to the pod's fsGroup")},
 		remedy:  report.Remedy{Summary: "Wait for the ownership change to finish. To skip it next time, set securityContext.fsGroupChangePolicy: OnRootMismatch in the pod template."}}, true
 }
 
-// seesStorage is what to do where a claim does not come in time and nothing says why, by what stores it.
-func seesStorage(c *facts.Pod, of named) report.Remedy {
-	if r, ok := slowOwner(c, of); ok {
+// inspectStorage gives advice by storage type, for a mount that times out without a cause.
+func inspectStorage(c *facts.Pod, of volumeRef) report.Remedy {
+	if r, ok := slowFSGroup(c, of); ok {
 		return r
 	}
 	switch driver := of.driver(); {
 	case of.stored != nil && of.stored.Spec.NFS != nil:
-		return seesNFS(of.stored.Spec.NFS)
+		return inspectNFS(of.stored.Spec.NFS)
 	case of.stored != nil && of.stored.Spec.CSI != nil && of.stored.Spec.CSI.VolumeAttributes["server"] != "": // of csi-driver-nfs
 		at := of.stored.Spec.CSI.VolumeAttributes
-		return seesNFS(&corev1.NFSVolumeSource{Server: at["server"], Path: cmp.Or(at["share"], "its share")})
+		return inspectNFS(&corev1.NFSVolumeSource{Server: at["server"], Path: cmp.Or(at["share"], "its share")})
 	case driver != "":
 		r := nodefix.ShowsPods(c.Node)
 		r.Summary = fmt.Sprintf("Check whether the pod of the storage driver %s runs on the node, and what it logs.", driver)
@@ -122,37 +122,41 @@ func seesStorage(c *facts.Pod, of named) report.Remedy {
 	return report.Remedy{Summary: "Check whether its PVCs are bound, and the storage driver's events for them.", Steps: describeClaims(c)}
 }
 
-func seesNFS(v *corev1.NFSVolumeSource) report.Remedy {
+func inspectNFS(v *corev1.NFSVolumeSource) report.Remedy {
 	return report.Remedy{Summary: fmt.Sprintf("Check whether the node reaches the NFS server %s (port 2049), and whether it exports %s to the node.", v.Server, v.Path)}
 }
 
-// slowOwner is what to try where a bound claim does not come in time, and the pod's fsGroup has the kubelet change the owner of its files.
-func slowOwner(c *facts.Pod, of named) (report.Remedy, bool) {
+// slowFSGroup suggests fsGroupChangePolicy if an attached volume times out and the kubelet applies fsGroup to every file.
+func slowFSGroup(c *facts.Pod, of volumeRef) (report.Remedy, bool) {
 	s := c.Object.Spec.SecurityContext
-	always := s != nil && s.FSGroup != nil && (s.FSGroupChangePolicy == nil || *s.FSGroupChangePolicy == corev1.FSGroupChangeAlways)
-	if !always || of.claim == nil || of.claim.Status.Phase != corev1.ClaimBound || len(c.PodEvents("SuccessfulAttachVolume")) == 0 {
+	hasFSGroup := s != nil && s.FSGroup != nil
+	always := hasFSGroup && (s.FSGroupChangePolicy == nil || *s.FSGroupChangePolicy == corev1.FSGroupChangeAlways)
+	bound := of.claim != nil && of.claim.Status.Phase == corev1.ClaimBound
+	if !always || !bound || len(c.PodEvents("SuccessfulAttachVolume")) == 0 {
 		return report.Remedy{}, false
 	}
 	return report.Remedy{Summary: "If the volume has many files, applying fsGroup is slow: set securityContext.fsGroupChangePolicy: OnRootMismatch. Otherwise check the kubelet's log.", Steps: nodefix.ReadKubeletLog(c.Node)}, true
 }
 
-// mountedSince says whether a failure is over, as the volume is not among those that the kubelet still waited for later.
+// mountedSince reports whether a failure is resolved: a later event no longer lists its volume as unmounted.
 func mountedSince(c *facts.Pod, failure, later corev1.Event) bool {
-	m := ofSpec().FindStringSubmatch(failure.Message)
+	m := volumeSpecName().FindStringSubmatch(failure.Message)
 	if m == nil {
-		m = ofVolume().FindStringSubmatch(failure.Message)
+		m = volumeName().FindStringSubmatch(failure.Message)
 	}
 	_, list, waits := strings.Cut(later.Message, "mounted volumes=[")
 	list, _, whole := strings.Cut(list, "]")
-	if m == nil || !waits || !whole || !facts.LastSeen(later).After(facts.LastSeen(failure)) {
+	listsUnmounted := waits && whole
+	if m == nil || !listsUnmounted || !facts.LastSeen(later).After(facts.LastSeen(failure)) {
 		return false
 	}
 	of := namedVolume(c, failure.Message).volume
-	return of != nil && (of.Name == m[1] || claimOf(c.Object, of) != "") && !slices.Contains(strings.Fields(list), of.Name)
+	identified := of != nil && (of.Name == m[1] || claimOf(c.Object, of) != "")
+	return identified && !slices.Contains(strings.Fields(list), of.Name)
 }
 
-// untoldVolume is what the objects tell of a pod's claims where no event is left: that one is missing, unbound, or in use elsewhere.
-func untoldVolume(c *facts.Pod) (d detail, ok bool) {
+// volumeCauseWithoutEvents finds a PVC that is missing, unbound or in use elsewhere from the objects, after the events have expired.
+func volumeCauseWithoutEvents(c *facts.Pod) (d detail, ok bool) {
 	claims, err := c.Snap.PersistentVolumeClaims()
 	if err != nil {
 		return d, false

@@ -33,14 +33,13 @@ func claimNames(pod *corev1.Pod) []string {
 	return out
 }
 
-// longestRetry is the longest time after which a provisioner says again that it fails: what it said longer ago is mended.
-const longestRetry = 15 * time.Minute
+// maxProvisionerRetry is a provisioner's longest retry interval. An older failure has been resolved.
+const maxProvisionerRetry = 15 * time.Minute
 
-// beforeCause is what stands before the words of a storage driver.
-var beforeCause = lazyregexp.New(`^(?i:failed to provision volume with StorageClass "[^"]{1,253}": )?(?:rpc error: code = \w+ desc = )?`)
+// provisionerErrorPrefix matches the prefixes of a storage driver's error.
+var provisionerErrorPrefix = lazyregexp.New(`^(?i:failed to provision volume with StorageClass "[^"]{1,253}": )?(?:rpc error: code = \w+ desc = )?`)
 
-// unboundClaim tells why a claim of the pod has no volume: by the events about it, else by what
-// volumes there are.
+// unboundClaim explains an unbound PVC from its events, or else from the available PersistentVolumes.
 func unboundClaim(c *facts.Pod) (detail, bool) {
 	claims := unboundOf(c)
 	events := c.EventsOf(func(e *corev1.Event) bool {
@@ -52,7 +51,7 @@ func unboundClaim(c *facts.Pod) (detail, bool) {
 	}
 	if len(events) > 0 {
 		last := facts.LastSeen(events[len(events)-1])
-		events = slices.DeleteFunc(events, func(e corev1.Event) bool { return last.Sub(facts.LastSeen(e)) > longestRetry })
+		events = slices.DeleteFunc(events, func(e corev1.Event) bool { return last.Sub(facts.LastSeen(e)) > maxProvisionerRetry })
 	}
 	// The table is in order of precedence, over all events.
 	order := claimErrors.Signatures()
@@ -66,7 +65,7 @@ func unboundClaim(c *facts.Pod) (detail, bool) {
 		}
 		best, rank = matched(c, m), i
 		best.because = []report.Evidence{facts.EventEvidence(e, "of claim "+e.InvolvedObject.Name)}
-		best.figures = []report.Figure{{Name: "claim", Text: check.Cut(e.InvolvedObject.Name+": "+beforeCause().ReplaceAllString(e.Message, ""), longestWait/2)}}
+		best.figures = []report.Figure{{Name: "claim", Text: check.Cut(e.InvolvedObject.Name+": "+provisionerErrorPrefix().ReplaceAllString(e.Message, ""), maxReasonLength/2)}}
 	}
 	if rank < len(order) && best.reason != "NoStorageClass" {
 		return best, true
@@ -78,7 +77,7 @@ func unboundClaim(c *facts.Pod) (detail, bool) {
 	return best, best.reason != ""
 }
 
-// waitsForScheduler tells of a claim whose volume is made where the scheduler puts the pod, which is on a node without one.
+// waitsForScheduler explains a WaitForFirstConsumer PVC whose pod bypassed the scheduler.
 func waitsForScheduler(c *facts.Pod, claims []string) (detail, bool) {
 	events := c.EventsOf(func(e *corev1.Event) bool {
 		o := e.InvolvedObject
@@ -94,7 +93,7 @@ func waitsForScheduler(c *facts.Pod, claims []string) (detail, bool) {
 			corev1.LabelHostname, c.Object.Spec.NodeName)}}, true
 }
 
-// unboundOf are the names of the pod's claims, but for those that have their volume.
+// unboundOf lists the pod's PVCs that are not known to be bound.
 func unboundOf(c *facts.Pod) []string {
 	claims, _ := c.Snap.PersistentVolumeClaims()
 	return slices.DeleteFunc(claimNames(c.Object), func(name string) bool {
@@ -104,9 +103,8 @@ func unboundOf(c *facts.Pod) []string {
 	})
 }
 
-// claimOfSet tells of a StatefulSet's pod whose claim was deleted: older controllers make claims
-// only together with a pod, not for one that is there.
-func claimOfSet(c *facts.Pod) (detail, bool) {
+// deletedStatefulSetClaim explains a StatefulSet pod whose PVC was deleted. Older controllers create PVCs only when they create the pod.
+func deletedStatefulSetClaim(c *facts.Pod) (detail, bool) {
 	owner := metav1.GetControllerOfNoCopy(c.Object)
 	if owner == nil || owner.Kind != workload.StatefulSet.Kind {
 		return detail{}, false
@@ -121,10 +119,10 @@ func claimOfSet(c *facts.Pod) (detail, bool) {
 	return detail{}, false
 }
 
-// Annotations with which Kubernetes hands a claim to who makes its volume: the second up to 1.22.
-var handedTo = []string{"volume.kubernetes.io/storage-provisioner", "volume.beta.kubernetes.io/storage-provisioner"}
+// provisionerAnnotations are the annotations that name a PVC's provisioner, the second up to 1.22.
+var provisionerAnnotations = []string{"volume.kubernetes.io/storage-provisioner", "volume.beta.kubernetes.io/storage-provisioner"}
 
-// classOf is the StorageClass that a claim names, as those before Kubernetes 1.6 did too.
+// classOf returns a PVC's StorageClass, also from the annotation used before Kubernetes 1.6.
 func classOf(claim *corev1.PersistentVolumeClaim) (class string, named bool) {
 	if old, ok := claim.Annotations[corev1.BetaStorageClassAnnotation]; ok {
 		return old, true
@@ -135,7 +133,7 @@ func classOf(claim *corev1.PersistentVolumeClaim) (class string, named bool) {
 	return *claim.Spec.StorageClassName, true
 }
 
-// unmatchedClaim holds a claim without a volume against the volumes that are free.
+// unmatchedClaim compares an unbound PVC with the available PersistentVolumes.
 func unmatchedClaim(c *facts.Pod, names []string) (detail, bool) {
 	claims, err := c.Snap.PersistentVolumeClaims()
 	if err != nil {
@@ -155,13 +153,13 @@ func unmatchedClaim(c *facts.Pod, names []string) (detail, bool) {
 		wants = size.String() + ", and names no StorageClass"
 	}
 	d := detail{reason: unboundPVC, key: class, shortFix: "bind the PVC", because: []report.Evidence{{Source: "api:persistentvolumeclaims/" + claim.Namespace + "/" + claim.Name, Field: "status.phase", Value: cmp.Or(string(claim.Status.Phase), "Pending"), Means: "requests " + wants}},
-		figures: []report.Figure{{Name: "claim", Text: check.Cut(fmt.Sprintf("%s requests %s", claim.Name, wants), longestWait/2)}},
+		figures: []report.Figure{{Name: "claim", Text: check.Cut(fmt.Sprintf("%s requests %s", claim.Name, wants), maxReasonLength/2)}},
 		remedy: report.Remedy{Summary: fmt.Sprintf("Create a PersistentVolume of class %s with %s at least, or check why the provisioner created none.", cmp.Or(class, `""`), size.String()),
 			Steps: change.Inspect("", "get", "persistentvolumes,storageclasses")}}
 	if !named {
 		d.remedy = report.Remedy{Summary: "Make a StorageClass the default, or recreate the PVC with a storageClassName. Without any, create a PersistentVolume that fits.", Steps: change.Inspect("", "get", "storageclasses")}
 	}
-	for _, key := range handedTo {
+	for _, key := range provisionerAnnotations {
 		if by := claim.Annotations[key]; by != "" {
 			d.headline = check.Cut(fmt.Sprintf("%s has not provisioned a volume for PVC %s", by, claim.Name), check.LongestHeadline)
 			d.remedy = report.Remedy{Summary: fmt.Sprintf("Check whether the pods of %s run, and what they log.", by), Steps: listAllPods(c)}
@@ -183,7 +181,7 @@ func unmatchedClaim(c *facts.Pod, names []string) (detail, bool) {
 		if claim.Spec.VolumeName != "" && v.Name != claim.Spec.VolumeName {
 			continue
 		}
-		if bars := barsClaim(v, claim); len(bars) == 1 {
+		if bars := bindingMismatches(v, claim); len(bars) == 1 {
 			if its := cmp.Or(v.Spec.StorageClassName, v.Annotations[corev1.BetaStorageClassAnnotation]); !named && its != "" {
 				d.headline = check.Cut(fmt.Sprintf("its claim %s names no StorageClass, and there is no default one", claim.Name), check.LongestHeadline)
 				d.remedy.Summary = fmt.Sprintf("Make a StorageClass the default, or recreate the PVC with a storageClassName. Volume %s is free in class %s.", v.Name, its)
@@ -197,8 +195,8 @@ func unmatchedClaim(c *facts.Pod, names []string) (detail, bool) {
 	return d, true
 }
 
-// barsClaim is all that keeps a volume from a claim; nil also for one that is bound.
-func barsClaim(v *corev1.PersistentVolume, claim *corev1.PersistentVolumeClaim) (bars []detail) {
+// bindingMismatches lists why a PersistentVolume cannot bind to a PVC. It is nil for a bound volume.
+func bindingMismatches(v *corev1.PersistentVolume, claim *corev1.PersistentVolumeClaim) (bars []detail) {
 	add := func(headline, fix string) {
 		bars = append(bars, detail{headline: headline, remedy: report.Remedy{Summary: fix}})
 	}

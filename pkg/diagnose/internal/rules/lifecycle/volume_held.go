@@ -19,10 +19,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// ofHeldVolume is what the cluster and the clouds say of a volume that another node still has.
-var ofHeldVolume = regexp.MustCompile(`Multi-Attach error|^Waiting for detach|RESOURCE_IN_USE_BY_ANOTHER_RESOURCE|VolumeInUse|types\.ResourceInUse|current status is in-use|(?i)already attached to (?:another |a different )?(?:node|instance|vm)|already (?:exclusively )?attached to|rbd image \S+ is still being used|still (?:mounted|attached|in use) on (?:another )?(?:node|host)|attached to (?:another|a different) (?:droplet|server|host|machine)|(?i:failed to lock the file)`)
+// multiAttachError matches the errors of Kubernetes and cloud providers for a volume that is attached to another node.
+var multiAttachError = regexp.MustCompile(`Multi-Attach error|^Waiting for detach|RESOURCE_IN_USE_BY_ANOTHER_RESOURCE|VolumeInUse|types\.ResourceInUse|current status is in-use|(?i)already attached to (?:another |a different )?(?:node|instance|vm)|already (?:exclusively )?attached to|rbd image \S+ is still being used|still (?:mounted|attached|in use) on (?:another )?(?:node|host)|attached to (?:another|a different) (?:droplet|server|host|machine)|(?i:failed to lock the file)`)
 
-// Who has the volume, in the words of the attach-detach controller and of the clouds.
+// These capture the volume's holder in messages of the attach-detach controller and of cloud providers.
 var (
 	usedByPods    = lazyregexp.New(`already used by pod\(s\) ([a-z0-9.-]{1,253})`)
 	ofOtherWorld  = regexp.MustCompile(`already used by \d+ pod\(s\) in different namespaces`)
@@ -32,17 +32,20 @@ var (
 // stillMounted is what a driver says that mounts without attaching: there is no VolumeAttachment to delete.
 var stillMounted = regexp.MustCompile(`still mounted on`)
 
-const writesTwice = "Only if the machine is surely off: two that write to one volume destroy its files."
+const doubleMountWarning = "Only if the machine is surely off: two that write to one volume destroy its files."
 
-// takesOutOfService is the first version that by itself frees the volumes of a node with the taint out-of-service.
-var takesOutOfService = version.MustParseGeneric("1.26")
+// outOfServiceTaintSince is the first version that detaches the volumes of a node with the out-of-service taint by default.
+var outOfServiceTaintSince = version.MustParseGeneric("1.26")
 
-// heldElsewhere says which pod keeps a volume that one node can have at a time, and how it comes free.
+// heldElsewhere names the pod that holds a ReadWriteOnce volume on another node, and how to release it.
 func heldElsewhere(c *facts.Pod, message string) (headline string, figures []report.Figure, r report.Remedy, held bool) {
-	if !ofHeldVolume.MatchString(message) {
+	if !multiAttachError.MatchString(message) {
 		return "", nil, r, false
 	}
-	if m := usedByMachine().FindStringSubmatch(message); m != nil && c.Node.Object != nil && (m[1]+m[2] == c.Node.Name || strings.HasSuffix(c.Node.Object.Spec.ProviderID, "/"+m[1]+m[2])) {
+	isThisNode := func(machine string) bool {
+		return c.Node.Object != nil && (machine == c.Node.Name || strings.HasSuffix(c.Node.Object.Spec.ProviderID, "/"+machine))
+	}
+	if m := usedByMachine().FindStringSubmatch(message); m != nil && isThisNode(m[1]+m[2]) {
 		return "the cloud has its disk attached to this node already, and the cluster has not", nil,
 			deletePod(c.Object, "Delete the pod, so that its volume is detached and reattached. If that does not help, detach the disk with the cloud provider."), true
 	}
@@ -55,18 +58,18 @@ func heldElsewhere(c *facts.Pod, message string) (headline string, figures []rep
 	return headline, figures, r, true
 }
 
-// heldBy says how a volume comes free that a pod on another node has.
+// heldBy explains how to release a volume that a pod on another node uses.
 func heldBy(c *facts.Pod, holder *corev1.Pod) (headline string, figures []report.Figure, r report.Remedy) {
 	on, name := holder.Spec.NodeName, holder.Name
 	figures = []report.Figure{{Name: "used by", Text: fmt.Sprintf("%s on %s", name, on)}}
-	if node, err := c.Snap.NodeNamed(on); err == nil && node != nil && silent(node) {
+	if node, err := c.Snap.NodeNamed(on); err == nil && node != nil && isUnreachable(node) {
 		headline = check.Cut(fmt.Sprintf("node %s has its volume and does not answer", on), check.LongestHeadline)
-		return headline, figures, freesFromSilent(c, node, name)
+		return headline, figures, detachFromUnreachable(c, node, name)
 	}
 	headline = check.Cut(fmt.Sprintf("pod %s still has its volume on another node", name), check.LongestHeadline)
 	ref, owned := workload.Of(&c.Object.ObjectMeta)
 	other, _ := workload.Of(&holder.ObjectMeta)
-	ends, old := endsOldPod(c, holder)
+	ends, old := useRecreateStrategy(c, holder)
 	switch {
 	case holder.DeletionTimestamp != nil:
 		return headline, figures, report.Remedy{Summary: "That pod is terminating. Check why that takes so long.", Steps: change.ExplainPod(c.Object.Namespace, name)}
@@ -100,13 +103,13 @@ func heldWithoutPod(c *facts.Pod, message string) (headline string, figures []re
 	if name := attachmentName(of, on); name != "" && there != nil {
 		attachments.Steps = change.InspectNamed("", "describe", []string{"volumeattachment", name})
 	}
-	figures = []report.Figure{{Name: "held by", Text: check.Cut(on, longestWait/2)}}
+	figures = []report.Figure{{Name: "held by", Text: check.Cut(on, maxReasonLength/2)}}
 	switch {
 	case there == nil:
 		attachments.Summary = "Detach the disk from that machine in the cloud, if it is still there, and delete what is left over of it here: its VolumeAttachment."
 		return check.Cut(fmt.Sprintf("%s still has its volume, and is no node of the cluster", on), check.LongestHeadline), figures, attachments
-	case silent(there):
-		return check.Cut(fmt.Sprintf("node %s has its volume and does not answer", on), check.LongestHeadline), figures, freesFromSilent(c, there, "")
+	case isUnreachable(there):
+		return check.Cut(fmt.Sprintf("node %s has its volume and does not answer", on), check.LongestHeadline), figures, detachFromUnreachable(c, there, "")
 	}
 	if stillMounted.MatchString(message) {
 		return check.Cut(fmt.Sprintf("node %s still has its volume mounted", on), check.LongestHeadline), figures, report.Remedy{
@@ -117,26 +120,27 @@ func heldWithoutPod(c *facts.Pod, message string) (headline string, figures []re
 	return check.Cut(fmt.Sprintf("node %s still has its volume, though no pod there is known to use it", on), check.LongestHeadline), figures, attachments
 }
 
-// freesFromSilent is how a volume comes free of a node that does not answer, and of the pod there, if one is known.
-func freesFromSilent(c *facts.Pod, node *corev1.Node, pod string) report.Remedy {
-	if v, err := version.ParseGeneric(node.Status.NodeInfo.KubeletVersion); err == nil && v.LessThan(takesOutOfService) {
+// detachFromUnreachable explains how to release a volume from an unreachable node, and from its pod there if one is known.
+func detachFromUnreachable(c *facts.Pod, node *corev1.Node, pod string) report.Remedy {
+	if v, err := version.ParseGeneric(node.Status.NodeInfo.KubeletVersion); err == nil && v.LessThan(outOfServiceTaintSince) {
 		if pod == "" {
-			return report.Remedy{Summary: "Bring that node back. If its machine is off for good, delete the node: the volume comes free some 6 minutes later.", Steps: change.Delete(change.Node(node.Name)), Cautions: report.Warn(report.CautionDataLoss, writesTwice)}
+			return report.Remedy{Summary: "Bring that node back. If its machine is off for good, delete the node: the volume comes free some 6 minutes later.", Steps: change.Delete(change.Node(node.Name)), Cautions: report.Warn(report.CautionDataLoss, doubleMountWarning)}
 		}
 		return report.Remedy{
 			Summary:  "Bring that node back. If its machine is off for good, delete that pod by force: the volume comes free some 6 minutes later.",
 			Steps:    change.Delete(change.Pod(c.Object.Namespace, pod)).Flags("--grace-period=0", "--force"),
-			Cautions: report.Warn(report.CautionDataLoss, writesTwice)}
+			Cautions: report.Warn(report.CautionDataLoss, doubleMountWarning)}
 	}
 	taint := change.Taint(node, corev1.Taint{Key: corev1.TaintNodeOutOfService, Value: "nodeshutdown", Effect: corev1.TaintEffectNoExecute})
 	return report.Remedy{
 		Summary:  "Bring that node back. If its machine is off for good, say so: then its pods are deleted and the volume comes free.",
 		Steps:    taint.Making(change.Deletes, taint.Edits()...),
-		Cautions: report.Warn(report.CautionDataLoss, writesTwice)}
+		Cautions: report.Warn(report.CautionDataLoss, doubleMountWarning)}
 }
 
-// machineWith is the machine that has the volume by the message, or by what nodes say of theirs; node is nil where it is none of the cluster.
-func machineWith(c *facts.Pod, of named, message string) (name string, node *corev1.Node) {
+// machineWith finds the machine that has the volume attached, from the message or the nodes' status. node is nil if it is not in the
+// cluster.
+func machineWith(c *facts.Pod, of volumeRef, message string) (name string, node *corev1.Node) {
 	nodes, known := clusterNodes(c)
 	if m := usedByMachine().FindStringSubmatch(message); m != nil {
 		name = m[1] + m[2]
@@ -145,7 +149,7 @@ func machineWith(c *facts.Pod, of named, message string) (name string, node *cor
 				return n.Name, n
 			}
 		}
-		if !known || name == "one" || name == "a" || name == "another" {
+		if !known || slices.Contains([]string{"one", "a", "another"}, name) {
 			return "", nil
 		}
 		return name, nil
@@ -163,8 +167,8 @@ func machineWith(c *facts.Pod, of named, message string) (name string, node *cor
 	return "", nil
 }
 
-// attachmentName is what the cluster calls the VolumeAttachment of a driver's volume to a node.
-func attachmentName(of named, node string) string {
+// attachmentName computes the name of the VolumeAttachment for a CSI volume and a node.
+func attachmentName(of volumeRef, node string) string {
 	if of.stored == nil || of.stored.Spec.CSI == nil {
 		return ""
 	}
@@ -185,19 +189,22 @@ func sharesClaim(c *facts.Pod, match func(*corev1.Pod) bool) *corev1.Pod {
 	claims := claimNames(c.Object)
 	for i := range pods {
 		p := &pods[i]
-		if p.Namespace == c.Object.Namespace && p.Name != c.Object.Name && p.Spec.NodeName != "" && match(p) && facts.Active(p) &&
-			slices.ContainsFunc(claimNames(p), func(name string) bool { return slices.Contains(claims, name) }) {
+		otherScheduledPod := p.Namespace == c.Object.Namespace && p.Name != c.Object.Name && p.Spec.NodeName != ""
+		if !otherScheduledPod || !match(p) || !facts.Active(p) {
+			continue
+		}
+		if slices.ContainsFunc(claimNames(p), func(name string) bool { return slices.Contains(claims, name) }) {
 			return p
 		}
 	}
 	return nil
 }
 
-// ofOnePod is what a kubelet says of a volume that only one pod at a time may use.
-var ofOnePod = regexp.MustCompile(`uses the ReadWriteOncePod access mode and is already in use`)
+// readWriteOncePodError matches the kubelet's error for a ReadWriteOncePod volume that is in use.
+var readWriteOncePodError = regexp.MustCompile(`uses the ReadWriteOncePod access mode and is already in use`)
 
-// usedByOne names the pod that has a volume of which only one pod at a time may.
-func usedByOne(c *facts.Pod) (detail, bool) {
+// readWriteOncePodHolder names the pod that uses a ReadWriteOncePod volume.
+func readWriteOncePodHolder(c *facts.Pod) (detail, bool) {
 	d := detail{reason: "ReadWriteOncePodConflict", shortFix: "stop the other pod", headline: "another pod uses its volume, which only one at a time may",
 		remedy: report.Remedy{Summary: "Stop the other pod, or recreate the PVC as ReadWriteOnce (shared on one node) or ReadWriteMany."}}
 	other := sharesClaim(c, func(*corev1.Pod) bool { return true })
@@ -207,18 +214,19 @@ func usedByOne(c *facts.Pod) (detail, bool) {
 	d.headline = check.Cut(fmt.Sprintf("pod %s uses its volume, which only one at a time may", other.Name), check.LongestHeadline)
 	d.because = []report.Evidence{{Source: "api:pods/" + other.Namespace + "/" + other.Name, Field: "spec.volumes", Value: names(claimNames(other), 3), Means: "the same claim"}}
 	d.figures = []report.Figure{{Name: "used by", Text: fmt.Sprintf("%s on %s", other.Name, other.Spec.NodeName)}}
-	if remedy, ok := endsOldPod(c, other); ok {
+	if remedy, ok := useRecreateStrategy(c, other); ok {
 		d.remedy = remedy
 	}
 	return d, true
 }
 
-// endsOldPod lets a Deployment end its old pod before it starts the new one, if that is what bars it.
-func endsOldPod(c *facts.Pod, holder *corev1.Pod) (r report.Remedy, ok bool) {
+// useRecreateStrategy switches a Deployment to Recreate if its old pod holds the volume.
+func useRecreateStrategy(c *facts.Pod, holder *corev1.Pod) (r report.Remedy, ok bool) {
 	ref, owned := workload.Of(&c.Object.ObjectMeta)
 	other, _ := workload.Of(&holder.ObjectMeta)
 	const hash = appsv1.DefaultDeploymentUniqueLabelKey
-	if !owned || ref.Kind.Kind != workload.Deployment.Kind || ref.String() != other.String() || c.Object.Labels[hash] == holder.Labels[hash] {
+	sameDeployment := owned && ref.Kind.Kind == workload.Deployment.Kind && ref.String() == other.String()
+	if !sameDeployment || c.Object.Labels[hash] == holder.Labels[hash] {
 		return r, false
 	}
 	r.Summary = "Let its Deployment end the old pod before it starts the new one: only one at a time can have the volume."
@@ -230,8 +238,8 @@ func endsOldPod(c *facts.Pod, holder *corev1.Pod) (r report.Remedy, ok bool) {
 	return r, true
 }
 
-// silent says whether the node's kubelet does not answer any more.
-func silent(node *corev1.Node) bool {
+// isUnreachable reports whether the node's kubelet has stopped posting its status.
+func isUnreachable(node *corev1.Node) bool {
 	return slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
 		return c.Type == corev1.NodeReady && c.Status == corev1.ConditionUnknown
 	})

@@ -17,24 +17,24 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// What a message calls the volume: by the pod's name for it, or that of its PersistentVolume.
-// Kubelets before 1.9 have the name in brackets behind one that nobody gave.
+// These capture the volume in a message, by its name in the pod or its PersistentVolume. Kubelets before 1.9 put the name in parentheses
+// after a generated one.
 var (
-	ofSpec   = lazyregexp.New(`\(spec\.Name: "([^"]{1,253})"\)`)
-	ofVolume = lazyregexp.New(`for volume "([^"]{1,253})"`)
+	volumeSpecName = lazyregexp.New(`\(spec\.Name: "([^"]{1,253})"\)`)
+	volumeName     = lazyregexp.New(`for volume "([^"]{1,253})"`)
 )
 
-// named is the volume that a message speaks of, as far as the cluster's objects tell.
-type named struct {
+// volumeRef is the volume that a message refers to, with the objects that were found for it.
+type volumeRef struct {
 	volume *corev1.Volume // of the pod
 	claim  *corev1.PersistentVolumeClaim
 	stored *corev1.PersistentVolume
 }
 
-// namedVolume finds the volume of a message; of a pod with a single one that can be no other.
-func namedVolume(c *facts.Pod, message string) named {
+// namedVolume finds the volume that a message refers to, or else the pod's only one.
+func namedVolume(c *facts.Pod, message string) volumeRef {
 	name := ""
-	for _, re := range []*regexp.Regexp{ofSpec(), ofVolume(), unmounted()} {
+	for _, re := range []*regexp.Regexp{volumeSpecName(), volumeName(), unmounted()} {
 		if m := re.FindStringSubmatch(message); m != nil {
 			name = m[1]
 			break
@@ -42,10 +42,10 @@ func namedVolume(c *facts.Pod, message string) named {
 	}
 	claims, _ := c.Snap.PersistentVolumeClaims()
 	volumes, _ := c.Snap.PersistentVolumes()
-	var out, only named
+	var out, only volumeRef
 	for i := range c.Object.Spec.Volumes {
 		v := &c.Object.Spec.Volumes[i]
-		found := named{volume: v}
+		found := volumeRef{volume: v}
 		if claim := claimOf(c.Object, v); claim != "" {
 			if k := slices.IndexFunc(claims, func(p corev1.PersistentVolumeClaim) bool { return p.Namespace == c.Object.Namespace && p.Name == claim }); k >= 0 {
 				found.claim = &claims[k]
@@ -56,10 +56,11 @@ func namedVolume(c *facts.Pod, message string) named {
 			if only.volume == nil {
 				only = found
 			} else {
-				only = named{volume: &corev1.Volume{}}
+				only = volumeRef{volume: &corev1.Volume{}}
 			}
 		}
-		if v.Name == name || found.claim != nil && name != "" && found.claim.Spec.VolumeName == name {
+		boundToIt := found.claim != nil && name != "" && found.claim.Spec.VolumeName == name
+		if v.Name == name || boundToIt {
 			out = found
 			break
 		}
@@ -70,9 +71,9 @@ func namedVolume(c *facts.Pod, message string) named {
 	return out
 }
 
-// volumeInLog is what the kubelet's log says of a volume of which an event only tells that it did not come: "" where it says nothing, or was not read.
+// volumeInLog returns the kubelet log's error for a volume whose event has only a timeout, or "".
 func volumeInLog(c *facts.Pod, message string) string {
-	if !sumsUp().MatchString(message) || c.Files == nil {
+	if !genericVolumeTimeout().MatchString(message) || c.Files == nil {
 		return ""
 	}
 	data, err := c.Files.File("kubelet.log")
@@ -82,7 +83,7 @@ func volumeInLog(c *facts.Pod, message string) string {
 	of := namedVolume(c, message)
 	keys := []string{string(c.Object.UID)}
 	if of.volume != nil {
-		if kind, name := keeperOf(of.volume, false, ""); kind != "" {
+		if kind, name := sourceOfKey(of.volume, false, ""); kind != "" {
 			keys = append(keys, c.Object.Namespace+"/"+name)
 		}
 	}
@@ -91,7 +92,7 @@ func volumeInLog(c *facts.Pod, message string) string {
 	}
 	lines := strings.Split(string(data), "\n")
 	for _, line := range slices.Backward(lines) {
-		says := ofLogLine.ReplaceAllString(line, "")
+		says := logLinePrefix.ReplaceAllString(line, "")
 		if !ofMount.MatchString(says) || strings.Contains(says, "waiting for") || !slices.ContainsFunc(keys, func(key string) bool { return key != "" && strings.Contains(says, key) }) {
 			continue
 		}
@@ -104,13 +105,13 @@ func volumeInLog(c *facts.Pod, message string) string {
 }
 
 var (
-	// ofLogLine is what stands before the words of a kubelet: the journal's time and unit, and its own.
-	ofLogLine = regexp.MustCompile(`^.*?\b[EWI]\d{4} [0-9:.]+\s+\d+ [\w.-]+:\d+\] `)
-	ofMount   = regexp.MustCompile(`(?:Mount|Map|Attach|Verify)\w*\.\w+ failed|(?i:couldn't get (?:configmap|secret))|failed to provision`)
+	// logLinePrefix matches the journald and klog prefixes of a line.
+	logLinePrefix = regexp.MustCompile(`^.*?\b[EWI]\d{4} [0-9:.]+\s+\d+ [\w.-]+:\d+\] `)
+	ofMount       = regexp.MustCompile(`(?:Mount|Map|Attach|Verify)\w*\.\w+ failed|(?i:couldn't get (?:configmap|secret))|failed to provision`)
 )
 
 // driver is what stores the volume, "" where that is not known.
-func (n named) driver() string {
+func (n volumeRef) driver() string {
 	switch {
 	case n.stored != nil && n.stored.Spec.CSI != nil:
 		return n.stored.Spec.CSI.Driver
@@ -131,24 +132,27 @@ func claimOf(pod *corev1.Pod, v *corev1.Volume) string {
 	return ""
 }
 
-// ofStorage are words for a Secret that a PersistentVolume or StorageClass names, with its namespace.
-var ofStorage = lazyregexp.New(`(?i)(?:couldn't get secret|NodeStageSecretRef|NodePublishSecretRef) ([a-z0-9-]{1,63})/([a-z0-9.-]{1,253})|secret ([a-z0-9.-]{1,253}) in (?:the )?namespace ([a-z0-9-]{1,63})`)
+// storageSecretError captures the namespace and name of a Secret that a PersistentVolume or StorageClass refers to.
+var storageSecretError = lazyregexp.New(`(?i)(?:couldn't get secret|NodeStageSecretRef|NodePublishSecretRef) ([a-z0-9-]{1,63})/([a-z0-9.-]{1,253})|secret ([a-z0-9.-]{1,253}) in (?:the )?namespace ([a-z0-9-]{1,63})`)
 
 var (
 	nonExistentKey = regexp.MustCompile(`references non-existent (config|secret) key: (\S+)`)
 	missingSecret  = lazyregexp.New(`(?i)secrets? "([^"]{1,253})" not found`)
 )
 
-// notReferred names the missing object that the volume or its storage refers to.
-func notReferred(c *facts.Pod, message string) (detail, bool) {
-	if m := ofStorage().FindStringSubmatch(message); m != nil {
+// missingVolumeReference names the missing object that the volume or its storage refers to.
+func missingVolumeReference(c *facts.Pod, message string) (detail, bool) {
+	if m := storageSecretError().FindStringSubmatch(message); m != nil {
 		namespace, name := m[1]+m[4], m[2]+m[3]
 		d := missingObject("Secret", namespace, name)
 		d.headline += ", which its storage needs"
 		d.remedy.Summary = fmt.Sprintf("Create it in namespace %s, or correct its name in the StorageClass and the PersistentVolume. These exist:", namespace)
 		return d, true
 	}
-	if m := missingSecret().FindStringSubmatch(message); m != nil && !namesSecret(c.Object, m[1]) && slices.ContainsFunc(c.Object.Spec.Volumes, isClaim) && !ofToken.MatchString(m[1]) {
+	neededByStorage := func(secret string) bool {
+		return !namesSecret(c.Object, secret) && slices.ContainsFunc(c.Object.Spec.Volumes, isClaim) && !tokenVolumeName.MatchString(secret)
+	}
+	if m := missingSecret().FindStringSubmatch(message); m != nil && neededByStorage(m[1]) {
 		d := missingObject("Secret", c.Object.Namespace, m[1])
 		d.headline += ", which its storage needs"
 		d.remedy = report.Remedy{Summary: "Create it where the PersistentVolume says, or correct its name there and in the StorageClass.", Steps: change.Inspect("", "get", "persistentvolumes", "-o", "yaml")}
@@ -156,7 +160,7 @@ func notReferred(c *facts.Pod, message string) (detail, bool) {
 	}
 	if m := nonExistentKey.FindStringSubmatch(message); m != nil {
 		if v := namedVolume(c, message).volume; v != nil {
-			if kind, name := keeperOf(v, m[1] == "secret", m[2]); name != "" {
+			if kind, name := sourceOfKey(v, m[1] == "secret", m[2]); name != "" {
 				return missingKey(kind, c.Object.Namespace, name, m[2]), true
 			}
 		}
@@ -164,8 +168,8 @@ func notReferred(c *facts.Pod, message string) (detail, bool) {
 	return missingReference(c, message)
 }
 
-// keeperOf is the ConfigMap or Secret of a volume that is to have a key.
-func keeperOf(v *corev1.Volume, secret bool, key string) (kind, name string) {
+// sourceOfKey returns the ConfigMap or Secret from which a volume projects a key.
+func sourceOfKey(v *corev1.Volume, secret bool, key string) (kind, name string) {
 	has := func(items []corev1.KeyToPath) bool {
 		return slices.ContainsFunc(items, func(i corev1.KeyToPath) bool { return i.Key == key })
 	}
@@ -188,20 +192,23 @@ func keeperOf(v *corev1.Volume, secret bool, key string) (kind, name string) {
 	return "", ""
 }
 
-// namesSecret says whether the pod itself mounts a Secret of that name.
+// namesSecret reports whether the pod itself mounts a Secret of that name.
 func namesSecret(pod *corev1.Pod, name string) bool {
 	return slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool {
-		return v.Secret != nil && v.Secret.SecretName == name || v.Projected != nil && slices.ContainsFunc(v.Projected.Sources, func(s corev1.VolumeProjection) bool {
+		direct := v.Secret != nil && v.Secret.SecretName == name
+		projected := v.Projected != nil && slices.ContainsFunc(v.Projected.Sources, func(s corev1.VolumeProjection) bool {
 			return s.Secret != nil && s.Secret.Name == name
-		}) || v.CSI != nil && v.CSI.NodePublishSecretRef != nil && v.CSI.NodePublishSecretRef.Name == name
+		})
+		forCSI := v.CSI != nil && v.CSI.NodePublishSecretRef != nil && v.CSI.NodePublishSecretRef.Name == name
+		return direct || projected || forCSI
 	})
 }
 
 // missingDriver has the name of a storage driver that the kubelet does not find.
 var missingDriver = lazyregexp.New(`driver name (\S{1,100}) not found in the list of registered CSI drivers|does not contain driver (\S{1,100})|dial unix \S*/plugins/([^/\s]{1,100})/\S*: connect`)
 
-// driverNotThere says why the storage driver does not run on the pod's node, by the driver's own pods where they are known.
-func driverNotThere(c *facts.Pod, message string) (d detail, ok bool) {
+// driverNotRunning explains why the CSI driver is not running on the pod's node, from the driver's pods if they were read.
+func driverNotRunning(c *facts.Pod, message string) (d detail, ok bool) {
 	m := missingDriver().FindStringSubmatch(message)
 	if m == nil {
 		return d, false
@@ -226,7 +233,7 @@ func driverNotThere(c *facts.Pod, message string) (d detail, ok bool) {
 			continue
 		}
 		d.because = []report.Evidence{{Source: "api:pods/" + p.Namespace + "/" + p.Name, Field: "status.phase", Value: string(p.Status.Phase), Means: "the driver's pod on the node"}}
-		d.figures = []report.Figure{{Name: "driver", Text: check.Cut(fmt.Sprintf("pod %s/%s is on the node", p.Namespace, p.Name), longestWait/2)}}
+		d.figures = []report.Figure{{Name: "driver", Text: check.Cut(fmt.Sprintf("pod %s/%s is on the node", p.Namespace, p.Name), maxReasonLength/2)}}
 		d.remedy = report.Remedy{Summary: "Check why its pod there is not ready.", Steps: change.ExplainPod(p.Namespace, p.Name)}
 		if slices.ContainsFunc(p.Status.Conditions, func(s corev1.PodCondition) bool {
 			return s.Type == corev1.PodReady && s.Status == corev1.ConditionTrue
@@ -236,14 +243,14 @@ func driverNotThere(c *facts.Pod, message string) (d detail, ok bool) {
 		}
 		return d, true
 	}
-	if !allPods(c) {
+	if !allPodsKnown(c) {
 		return d, true
 	}
 	if elsewhere == nil {
 		d.remedy = report.Remedy{Summary: "No pod of it is in the cluster: install the driver, with its add-on or chart. Removed by an upgrade, it comes back so too.", Steps: change.Inspect("", "get", "csidrivers")}
 		return d, true
 	}
-	d.figures = []report.Figure{{Name: "driver", Text: check.Cut(fmt.Sprintf("pod %s/%s runs on %s, none on %s", elsewhere.Namespace, elsewhere.Name, elsewhere.Spec.NodeName, c.Object.Spec.NodeName), longestWait/2)}}
+	d.figures = []report.Figure{{Name: "driver", Text: check.Cut(fmt.Sprintf("pod %s/%s runs on %s, none on %s", elsewhere.Namespace, elsewhere.Name, elsewhere.Spec.NodeName, c.Object.Spec.NodeName), maxReasonLength/2)}}
 	d.remedy = report.Remedy{Summary: "Its DaemonSet leaves the node out: let it tolerate the node's taints, and correct its node selector.", Steps: change.Inspect(elsewhere.Namespace, "get", "daemonsets")}
 	if c.Node.Object != nil {
 		if taint, barred := facts.UntoleratedTaint(elsewhere, c.Node.Object); barred {
@@ -253,8 +260,7 @@ func driverNotThere(c *facts.Pod, message string) (d detail, ok bool) {
 	return d, true
 }
 
-// servesDriver says whether a pod is that of a storage driver on its node: the kubelet speaks to it
-// through a socket in the folder of the driver's name.
+// servesDriver reports whether a pod is a CSI driver's node plugin, by its mount of the driver's socket directory.
 func servesDriver(p *corev1.Pod, driver string) bool {
 	return slices.ContainsFunc(p.Spec.Volumes, func(v corev1.Volume) bool {
 		return v.HostPath != nil && strings.HasSuffix(strings.TrimSuffix(v.HostPath.Path, "/"), "/plugins/"+driver)

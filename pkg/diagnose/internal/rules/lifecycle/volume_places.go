@@ -15,8 +15,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// tied is a claim of the pod whose volume only some nodes reach: those with one of the values of a label.
-type tied struct {
+// zonalClaim is a PVC whose volume has a node affinity: one label with its allowed values.
+type zonalClaim struct {
 	claim  *corev1.PersistentVolumeClaim
 	volume *corev1.PersistentVolume
 	key    string
@@ -24,24 +24,24 @@ type tied struct {
 }
 
 // where names the place with its preposition.
-func (t tied) where() string {
+func (t zonalClaim) where() string {
 	if t.key == corev1.LabelHostname {
 		return "on " + t.place()
 	}
 	return "in " + t.place()
 }
 
-func (t tied) place() string { return check.Join(t.values[:min(len(t.values), 3)]) }
+func (t zonalClaim) place() string { return check.Join(t.values[:min(len(t.values), 3)]) }
 
-// tiedClaims are the pod's claims whose volumes tie it to a place.
-func tiedClaims(c *facts.Pod) []tied {
+// zonalClaims lists the pod's PVCs whose volumes have a node affinity.
+func zonalClaims(c *facts.Pod) []zonalClaim {
 	claims, err := c.Snap.PersistentVolumeClaims()
 	volumes, errVolumes := c.Snap.PersistentVolumes()
 	if err != nil || errVolumes != nil {
 		return nil
 	}
 	names := claimNames(c.Object)
-	var out []tied
+	var out []zonalClaim
 	for i := range claims {
 		claim := &claims[i]
 		if claim.Namespace != c.Object.Namespace || !slices.Contains(names, claim.Name) || claim.Spec.VolumeName == "" {
@@ -52,7 +52,7 @@ func tiedClaims(c *facts.Pod) []tied {
 			continue
 		}
 		if key, values := placeOf(&volumes[j]); len(values) > 0 {
-			out = append(out, tied{claim, &volumes[j], key, values})
+			out = append(out, zonalClaim{claim, &volumes[j], key, values})
 		}
 	}
 	return out
@@ -60,7 +60,7 @@ func tiedClaims(c *facts.Pod) []tied {
 
 // volumeOutOfReach names the zone or node that a claim's volume is tied to.
 func volumeOutOfReach(c *facts.Pod) (detail, bool) {
-	ties := tiedClaims(c)
+	ties := zonalClaims(c)
 	nodes, known := clusterNodes(c)
 	if len(ties) == 0 || !known {
 		return detail{}, false
@@ -68,7 +68,7 @@ func volumeOutOfReach(c *facts.Pod) (detail, bool) {
 	for i, t := range ties {
 		for _, other := range ties[:i] {
 			if t.key == other.key && !slices.ContainsFunc(t.values, func(v string) bool { return slices.Contains(other.values, v) }) {
-				return apartVolumes(other, t), true
+				return conflictingVolumes(other, t), true
 			}
 		}
 	}
@@ -85,22 +85,22 @@ func volumeOutOfReach(c *facts.Pod) (detail, bool) {
 	return out, true
 }
 
-func (t tied) evidence() []report.Evidence {
+func (t zonalClaim) evidence() []report.Evidence {
 	return []report.Evidence{{Source: "api:persistentvolumes/" + t.volume.Name, Field: "spec.nodeAffinity", Value: t.key + "=" + t.place(), Means: "where volume of claim " + t.claim.Name + " is"}}
 }
 
-// apartVolumes are two volumes of one pod that no node reaches both.
-func apartVolumes(a, b tied) detail {
+// conflictingVolumes explains two volumes of a pod whose node affinities exclude each other.
+func conflictingVolumes(a, b zonalClaim) detail {
 	return detail{headline: check.Cut(fmt.Sprintf("its volumes are apart: one %s, one %s", a.where(), b.where()), check.LongestHeadline), because: append(a.evidence(), b.evidence()...),
-		figures: []report.Figure{{Name: "volumes", Text: check.Cut(fmt.Sprintf("of claim %s %s, of claim %s %s", a.claim.Name, a.where(), b.claim.Name, b.where()), longestWait/2)}},
+		figures: []report.Figure{{Name: "volumes", Text: check.Cut(fmt.Sprintf("of claim %s %s, of claim %s %s", a.claim.Name, a.where(), b.claim.Name, b.where()), maxReasonLength/2)}},
 		remedy: report.Remedy{Summary: "Recreate the PVC whose data you can discard or copy. A StorageClass with volumeBindingMode: WaitForFirstConsumer puts both where the pod is.",
 			Cautions: report.Warn(report.CautionDataLoss, "A new PVC starts without the old one's data.")}}
 }
 
-// whyOutOfReach says why the nodes that reach a volume do not take the pod; bars is false where only their room can be it.
-func whyOutOfReach(c *facts.Pod, t tied, nodes []corev1.Node) (d detail, bars bool) {
+// whyOutOfReach explains why the pod cannot run on the nodes that can reach its volume. bars is false if only resources can be the cause.
+func whyOutOfReach(c *facts.Pod, t zonalClaim, nodes []corev1.Node) (d detail, bars bool) {
 	there := slices.DeleteFunc(slices.Clone(nodes), func(n corev1.Node) bool { return !slices.Contains(t.values, placeLabel(&n, t.key)) })
-	d = detail{because: t.evidence(), figures: []report.Figure{{Name: "volume", Text: check.Cut(fmt.Sprintf("of claim %s is %s", t.claim.Name, t.where()), longestWait/2)}}}
+	d = detail{because: t.evidence(), figures: []report.Figure{{Name: "volume", Text: check.Cut(fmt.Sprintf("of claim %s is %s", t.claim.Name, t.where()), maxReasonLength/2)}}}
 	switch {
 	case t.key == corev1.LabelHostname && len(there) == 0:
 		d.headline = fmt.Sprintf("its volume is tied to node %s, and there is none of that name", t.place())
@@ -123,18 +123,18 @@ func whyOutOfReach(c *facts.Pod, t tied, nodes []corev1.Node) (d detail, bars bo
 	return d, true
 }
 
-// outOfReachFor tells what the nodes that reach the volume have, where the pod may be on them.
-func outOfReachFor(c *facts.Pod, t tied, there []corev1.Node, d detail) (detail, bool) {
+// outOfReachFor describes the free resources of the eligible nodes that can reach the volume.
+func outOfReachFor(c *facts.Pod, t zonalClaim, there []corev1.Node, d detail) (detail, bool) {
 	var states []string
 	var bar corev1.Taint
 	for i := range there {
 		if taint, barred := facts.UntoleratedTaint(c.Object, &there[i]); barred {
 			bar = taint
-			states = append(states, fmt.Sprintf("%s %s", there[i].Name, cmp.Or(troubles[taint.Key], "has the taint "+taint.Key)))
+			states = append(states, fmt.Sprintf("%s %s", there[i].Name, cmp.Or(conditionTaints[taint.Key], "has the taint "+taint.Key)))
 		}
 	}
 	if len(states) > 0 && len(there) > 1 {
-		d.figures = append(d.figures, report.Figure{Name: "nodes", Text: check.Cut(strings.Join(states, ", "), longestWait/2)})
+		d.figures = append(d.figures, report.Figure{Name: "nodes", Text: check.Cut(strings.Join(states, ", "), maxReasonLength/2)})
 	}
 	d.remedy = report.Remedy{Summary: fmt.Sprintf("Free capacity on the nodes %s, or add one there. The volume is available only there.", t.where())}
 	if t.key == corev1.LabelHostname {
@@ -149,7 +149,7 @@ func outOfReachFor(c *facts.Pod, t tied, there []corev1.Node, d detail) (detail,
 		d.remedy.Summary = fmt.Sprintf("Make a node %s schedulable again, or add one there. The volume is available only there.", t.where())
 		return d, true
 	}
-	d.headline = fmt.Sprintf("only node %s reaches its volume, and %s", name, cmp.Or(troubles[bar.Key], "has the taint "+bar.Key))
+	d.headline = fmt.Sprintf("only node %s reaches its volume, and %s", name, cmp.Or(conditionTaints[bar.Key], "has the taint "+bar.Key))
 	end := ": its volume is nowhere else."
 	if t.key != corev1.LabelHostname {
 		end = fmt.Sprintf(", or add another %s.", t.where())
@@ -167,16 +167,16 @@ func outOfReachFor(c *facts.Pod, t tied, there []corev1.Node, d detail) (detail,
 
 // Karpenter's and the Cluster Autoscaler's words for a node that they cannot make where the volume is.
 var (
-	ofZone     = lazyregexp.New(`key (?:topology\.|failure-domain\.)[^\s,]{0,100}zone, |volume node affinity conflict`)
-	ofNodePool = lazyregexp.New(`(?:nodepool|provisioner) "([a-z0-9.-]{1,253})"`)
+	zoneMismatch = lazyregexp.New(`key (?:topology\.|failure-domain\.)[^\s,]{0,100}zone, |volume node affinity conflict`)
+	ofNodePool   = lazyregexp.New(`(?:nodepool|provisioner) "([a-z0-9.-]{1,253})"`)
 )
 
-// ofNominated is the node on which Karpenter says that a pod should fit, by old versions without the word before it.
-var ofNominated = lazyregexp.New(`should schedule on:?.*?(?:node/)?([a-z0-9][a-z0-9.-]{0,252})(?: \(|$)`)
+// nominatedNodeName captures the node that Karpenter nominated. Old versions omit the "node/" prefix.
+var nominatedNodeName = lazyregexp.New(`should schedule on:?.*?(?:node/)?([a-z0-9][a-z0-9.-]{0,252})(?: \(|$)`)
 
-// nominatedApart is the node that Karpenter made for a pod in a place from which its volume is out of reach.
-func nominatedApart(c *facts.Pod, says string) (t tied, n corev1.Node, apart bool) {
-	m := ofNominated().FindStringSubmatch(says)
+// nominatedInOtherZone is the node that Karpenter made for a pod in a place from which its volume is out of reach.
+func nominatedInOtherZone(c *facts.Pod, says string) (t zonalClaim, n corev1.Node, apart bool) {
+	m := nominatedNodeName().FindStringSubmatch(says)
 	nodes, err := c.Snap.Nodes()
 	if m == nil || err != nil {
 		return t, n, false
@@ -185,7 +185,7 @@ func nominatedApart(c *facts.Pod, says string) (t tied, n corev1.Node, apart boo
 	if i < 0 {
 		return t, n, false
 	}
-	for _, t := range tiedClaims(c) {
+	for _, t := range zonalClaims(c) {
 		if at := placeLabel(&nodes[i], t.key); at != "" && !slices.Contains(t.values, at) {
 			return t, nodes[i], true
 		}
@@ -193,43 +193,43 @@ func nominatedApart(c *facts.Pod, says string) (t tied, n corev1.Node, apart boo
 	return t, n, false
 }
 
-// madeElsewhere says whether the node that was made for a pod is of no use to it, as its volume is in another place.
-func madeElsewhere(c *facts.Pod, says *corev1.Event) bool {
+// launchedInOtherZone reports whether the node launched for a pod is outside its volume's zone.
+func launchedInOtherZone(c *facts.Pod, says *corev1.Event) bool {
 	if says == nil {
 		return false
 	}
-	_, _, apart := nominatedApart(c, says.Message)
+	_, _, apart := nominatedInOtherZone(c, says.Message)
 	return apart
 }
 
-// newNodeApart tells of a pod for which nodes are made where its volume is not.
-func newNodeApart(c *facts.Pod) (detail, bool) {
-	says, comes := whatAddsNodes(c)
+// newNodeInOtherZone explains a pod for which Karpenter launches nodes outside its volume's zone.
+func newNodeInOtherZone(c *facts.Pod) (detail, bool) {
+	says, comes := lastAutoscalerEvent(c)
 	if !comes || says == nil {
 		return detail{}, false
 	}
-	t, n, apart := nominatedApart(c, says.Message)
+	t, n, apart := nominatedInOtherZone(c, says.Message)
 	if !apart {
 		return detail{}, false
 	}
 	at := placeLabel(&n, t.key)
 	d := detail{headline: check.Cut(fmt.Sprintf("its volume is %s, but Karpenter launches its node in %s", t.where(), at), check.LongestHeadline),
-		figures: []report.Figure{{Name: "node", Text: check.Cut(fmt.Sprintf("%s is in %s", n.Name, at), longestWait/2)}},
+		figures: []report.Figure{{Name: "node", Text: check.Cut(fmt.Sprintf("%s is in %s", n.Name, at), maxReasonLength/2)}},
 		because: append(t.evidence(), facts.EventEvidence(*says, "the nominated node"))}
 	d.remedy = report.Remedy{Summary: fmt.Sprintf("Have its pod template select the volume's zone (%s: %s) until Karpenter is up to date: it finds that zone by itself then.", t.key, t.place())}
-	if a := c.Object.Spec.Affinity; a != nil && a.NodeAffinity != nil && a.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution != nil && len(a.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution.NodeSelectorTerms) > 1 {
+	if hasAlternativeNodeTerms(c.Object.Spec.Affinity) {
 		d.remedy.Summary = fmt.Sprintf("Leave one term in the pod's required node affinity: old versions of Karpenter add the volume's zone to the first alone. Or add %s: %s to each.", t.key, t.place())
 	}
 	return d, true
 }
 
-// newNodeForVolume says how a new node comes where the pod's volume is, by what adds nodes. Other is the
-// remedy for another reason that it has, and stands where that is a limit.
+// newNodeForVolume explains how to get a new node in the volume's zone. It keeps the other remedy if the autoscaler also reports a limit.
 func newNodeForVolume(c *facts.Pod, says string, other report.Remedy) report.Remedy {
-	if !ofZone().MatchString(says) || other.Summary != "" && (strings.Contains(says, "limit") || !strings.Contains(says, "zone, ")) {
+	otherCause := other.Summary != "" && (strings.Contains(says, "limit") || !strings.Contains(says, "zone, "))
+	if !zoneMismatch().MatchString(says) || otherCause {
 		return other
 	}
-	for _, t := range tiedClaims(c) {
+	for _, t := range zonalClaims(c) {
 		if t.key == corev1.LabelHostname {
 			continue
 		}
@@ -271,4 +271,12 @@ func placeOf(v *corev1.PersistentVolume) (key string, values []string) {
 		}
 	}
 	return key, values
+}
+
+func hasAlternativeNodeTerms(a *corev1.Affinity) bool {
+	if a == nil || a.NodeAffinity == nil {
+		return false
+	}
+	required := a.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution
+	return required != nil && len(required.NodeSelectorTerms) > 1
 }

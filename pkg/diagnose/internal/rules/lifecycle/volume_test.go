@@ -71,7 +71,7 @@ func TestVolumesByTheirObjects(t *testing.T) {
 		}), []string{"pod kube-system/other runs on n8, none on smt2", "does not tolerate the node's taint gpu"}},
 		{"the driver is nowhere", "FailedMount", unregistered, claimData, bundletest.InOrder(whole, others(func(p *corev1.Pod) { p.Namespace, p.Spec.Volumes = "kube-system", nil })), []string{"install the driver"}},
 		{"whether the driver is anywhere is not known", "FailedMount", unregistered, claimData, none, []string{"CSIDriverNotRegistered"}},
-		{"many files change their owner", "FailedMount", "rpc error: code = DeadlineExceeded desc = context deadline exceeded", claimData, event(changing, "", "Setting volume ownership is taking longer than expected"), []string{"fsGroupChangePolicy: OnRootMismatch"}},
+		{"many files change their owner", "FailedMount", "rpc error: code = DeadlineExceeded desc = context deadline exceeded", claimData, event(fsGroupInProgress, "", "Setting volume ownership is taking longer than expected"), []string{"fsGroupChangePolicy: OnRootMismatch"}},
 		{"a claim that comes late", "FailedMount", "Unable to attach or mount volumes: unmounted volumes=[data], unattached volumes=[data]: timed out waiting for the condition", claimData, none, []string{"its volume data is not there in time", "storage driver disk.example.com"}},
 		{"an attached claim that comes late, with a group for its files", "FailedMount", "Unable to attach or mount volumes: unmounted volumes=[data], unattached volumes=[data]: timed out waiting for the condition", claimData,
 			func(b *bundletest.Bundle) {

@@ -1,5 +1,5 @@
-// Package lifecycle has the rules of pods that do not start: no node takes them, or their node cannot make their containers.
-// The API server has the reason, and no file of a node says more.
+// Package lifecycle has the rules for pods that do not start: they are unschedulable, or the kubelet cannot create their containers. These
+// rules read API objects rather than node files.
 package lifecycle
 
 import (
@@ -19,11 +19,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Wait is what keeps a pod, or one container of it, from starting, in the words of who
-// keeps it.
+// Wait is what keeps a pod or container from starting, as the scheduler or the kubelet reports it.
 type Wait struct {
-	// Code is that of the cause; it is "" for a wait that somebody wants, such as that for
-	// a scheduling gate.
+	// Code is that of the cause. It is "" for an intended wait, such as a scheduling gate.
 	Code      report.Code
 	Container string
 
@@ -33,30 +31,30 @@ type Wait struct {
 	cause report.Reason
 	// found is what the objects say about such a wait, if anything.
 	found *detail
-	// says is what the scheduler said, where message has it in other words.
+	// says is the scheduler's original message, if message rewords it.
 	says    string
-	remedy  report.Remedy // for a wait without a code, of which no rule speaks
+	remedy  report.Remedy // for a wait without a code, which no rule handles
 	because []report.Evidence
-	// comes is what an autoscaler says of the node that it makes for the pod.
+	// comes is an autoscaler's message about the node that it is launching for the pod.
 	comes string
 	since time.Time
 	usual time.Duration
 }
 
-// How long a healthy pod can wait for each. What takes longer is told as a warning.
+// How long a healthy pod may wait in each phase. A longer wait is a warning.
 const (
-	// The kubelet tries an image again after 10, 20 and 40 s, and a missing ConfigMap with
-	// each sync of the pod: what is applied a moment after the pod is there by then.
+	// The kubelet retries a pull after 10, 20 and 40 s, and a missing ConfigMap at each sync, so an object applied just after the pod is found
+	// by then.
 	usualForContainer = time.Minute
-	// The kubelet gives up an attempt to mount after 2 min 3 s and begins anew.
+	// The kubelet's mount attempt times out after 2m3s and is retried.
 	usualForPreparing = 3 * time.Minute
-	// Pods that end make room within their grace period, and whoever adds nodes says so.
+	// Terminating pods free resources within their grace period, and an autoscaler emits an event by then.
 	usualForNode = 2 * time.Minute
 	// Cluster Autoscaler and Karpenter both give up a node that has not come by then.
 	usualForNewNode = 15 * time.Minute
 	// Most machines have joined by then; Windows and those with accelerators take longer.
 	usualForJoining = 5 * time.Minute
-	// Some Gi of an image, and what init containers fetch or migrate, can take as long.
+	// Pulling a large image, or a migration in an init container, can take this long.
 	usualForWork = 10 * time.Minute
 )
 
@@ -67,7 +65,9 @@ func (w Wait) Unusual(c *facts.Pod) bool {
 		return false
 	}
 	failed := w.cause == "" && w.comes == "" // Kubernetes reports a failure, not work in progress
-	return !w.since.IsZero() && c.At.Sub(w.since) > w.usual || failed && c.NoClock || w.permanent(c)
+	overdue := !w.since.IsZero() && c.At.Sub(w.since) > w.usual
+	untimedFailure := failed && c.NoClock
+	return overdue || untimedFailure || w.permanent(c)
 }
 
 // permanent reports whether the kubelet's retries fail the same way until somebody changes the pod or the registry.
@@ -82,7 +82,7 @@ func (w Wait) permanent(c *facts.Pod) bool {
 	}
 }
 
-// WaitsOf are those of a pod: none where it runs, has ended or only just begins.
+// WaitsOf returns a pod's waits. A pod that is running, has terminated or was just created has none.
 func WaitsOf(c *facts.Pod) []Wait {
 	if c.Ended() {
 		return nil
@@ -102,7 +102,7 @@ func WaitsOf(c *facts.Pod) []Wait {
 	if len(out) > 0 {
 		return out
 	}
-	for _, find := range []func(*facts.Pod) []Wait{waitsForInit, waitsForPull, waitsForNodesHelp, waitsAfterFailed, waitsUntold} {
+	for _, find := range []func(*facts.Pod) []Wait{waitsForInit, waitsForPull, waitsForVolumesOrSandbox, waitsAfterFailed, waitsWithoutEvent} {
 		if out := find(c); len(out) > 0 {
 			return out
 		}
@@ -110,15 +110,14 @@ func WaitsOf(c *facts.Pod) []Wait {
 	return nil
 }
 
-// startFailed says that the container was made and did not start: its end tells why, see
-// container-start-failed and container-start-oom.
+// startFailed reports whether the container was created but failed to start. container-start-failed and container-start-oom cover that.
 func startFailed(k facts.Container) bool {
 	end := k.End()
-	return k.Status.State.Waiting.Reason == "RunContainerError" && end != nil && (end.Reason == "StartError" || end.Reason == "ContainerCannotRun")
+	startError := end != nil && (end.Reason == "StartError" || end.Reason == "ContainerCannotRun")
+	return k.Status.State.Waiting.Reason == "RunContainerError" && startError
 }
 
-// codeOf knows the reasons that the kubelet gives for a container that waits; "" is
-// one that only begins, or that ended and is in back-off.
+// codeOf maps a container's waiting reason to a code. It is "" for a normal start and for CrashLoopBackOff.
 func codeOf(reason string) report.Code {
 	switch reason {
 	case "", "ContainerCreating", "PodInitializing", "CrashLoopBackOff":
@@ -149,12 +148,16 @@ func waitOfContainer(c *facts.Pod, k facts.Container, code report.Code) Wait {
 	return out
 }
 
-// beganToStart is the moment from which a container could have started: when its pod came
-// to the node, its last end, or that of the init containers before it.
+// beganToStart is the earliest time at which a container could have started: after its pod reached the node, its last exit, and the init
+// containers before it.
 func beganToStart(c *facts.Pod, k facts.Container) time.Time {
 	last := onNodeSince(c)
 	for _, o := range c.Containers() {
-		if end := o.End(); end != nil && (o.Name == k.Name || o.Init && !o.Sidecar && (!k.Init || o.Index < k.Index)) && end.FinishedAt.After(last) {
+		precedes := o.RunsToCompletion() && (!k.Init || o.Index < k.Index)
+		if o.Name != k.Name && !precedes {
+			continue
+		}
+		if end := o.End(); end != nil && end.FinishedAt.After(last) {
 			last = end.FinishedAt.Time
 		}
 	}
@@ -170,15 +173,14 @@ func onNodeSince(c *facts.Pod) time.Time {
 	return c.Object.CreationTimestamp.Time
 }
 
-// notPrepared are the reasons of events with which the kubelet says that it cannot begin with a pod. FailedSync is that of old ones.
-var notPrepared = []string{"FailedMount", "FailedAttachVolume", "FailedMapVolume", "FailedCreatePodSandBox", "FailedCreatePodContainer", "NetworkNotReady", "FailedPrepareDynamicResources", "FailedSync"}
+// setupFailureReasons are the event reasons for a pod whose volumes or sandbox cannot be set up. Old kubelets use FailedSync.
+var setupFailureReasons = []string{"FailedMount", "FailedAttachVolume", "FailedMapVolume", "FailedCreatePodSandBox", "FailedCreatePodContainer", "NetworkNotReady", "FailedPrepareDynamicResources", "FailedSync"}
 
-// sumsUp is what a kubelet says each time that it gives up to wait for volumes, and while the cluster's controller has not attached one:
-// another event has the reason. The second words are those up to 1.15.
-var sumsUp = lazyregexp.New(`^(?:Unable to attach or mount volumes|Unable to mount volumes for pod .{1,600}: (?:timeout expired|timed out) waiting|Volume not attached according to node status|Volume has not been added to the list of VolumesInUse)`)
+// genericVolumeTimeout matches the kubelet's generic volume timeouts, whose cause is in another event. The second form is from 1.15 and earlier.
+var genericVolumeTimeout = lazyregexp.New(`^(?:Unable to attach or mount volumes|Unable to mount volumes for pod .{1,600}: (?:timeout expired|timed out) waiting|Volume not attached according to node status|Volume has not been added to the list of VolumesInUse)`)
 
-// ofScope is what systemd-run says before the words of a mount.
-var ofScope = regexp.MustCompile(`Running scope as unit:? \S+\s*`)
+// systemdScopePrefix matches the prefix that systemd-run adds to a mount error.
+var systemdScopePrefix = regexp.MustCompile(`Running scope as unit:? \S+\s*`)
 
 // Causes of waits that Kubernetes gives no reason for.
 const (
@@ -186,17 +188,18 @@ const (
 	notScheduled  report.Reason = "NoSchedulerResponse"
 )
 
-// waitsForNodesHelp quotes what the kubelet could not prepare for a pod of which no container can start: volumes, or the
-// sandbox with its network. That can be again after a restart of the node, which ends both.
-func waitsForNodesHelp(c *facts.Pod) []Wait {
+// waitsForVolumesOrSandbox quotes the volume or sandbox failure of a pod in which no container can start. That can recur after a node reboot.
+func waitsForVolumesOrSandbox(c *facts.Pod) []Wait {
 	since, lost := onNodeSince(c), false
 	for _, k := range c.Containers() {
 		if k.Status == nil {
 			continue
 		}
 		end := k.Status.State.Terminated
-		done := k.Init && !k.Sidecar && end != nil && end.ExitCode == 0
-		if waits := k.Status.State.Waiting; !done && !facts.LostWithNode(end) && (waits == nil || waits.Reason == "CrashLoopBackOff") {
+		done := k.RunsToCompletion() && end != nil && end.ExitCode == 0
+		waits := k.Status.State.Waiting
+		hasStarted := waits == nil || waits.Reason == "CrashLoopBackOff"
+		if hasStarted && !done && !facts.LostWithNode(end) {
 			return nil
 		}
 		lost = lost || facts.LostWithNode(end)
@@ -205,7 +208,7 @@ func waitsForNodesHelp(c *facts.Pod) []Wait {
 		}
 	}
 	w := Wait{since: since, usual: usualForPreparing}
-	events := slices.DeleteFunc(c.PodEvents(notPrepared...), func(e corev1.Event) bool { return facts.LastSeen(e).Before(since) })
+	events := slices.DeleteFunc(c.PodEvents(setupFailureReasons...), func(e corev1.Event) bool { return facts.LastSeen(e).Before(since) })
 	if len(events) == 0 {
 		if !lost {
 			return nil
@@ -219,13 +222,14 @@ func waitsForNodesHelp(c *facts.Pod) []Wait {
 	}
 	last := events[len(events)-1]
 	for _, e := range slices.Backward(events) {
-		if !sumsUp().MatchString(e.Message) && !mountedSince(c, e, last) {
+		if !genericVolumeTimeout().MatchString(e.Message) && !mountedSince(c, e, last) {
 			last = e
 			break
 		}
 	}
-	w.Code, w.reason, w.message = report.SandboxNotCreated, last.Reason, ofScope.ReplaceAllString(last.Message, "")
-	if slices.Contains([]string{"FailedMount", "FailedAttachVolume", "FailedMapVolume"}, last.Reason) || last.Reason == "FailedSync" && strings.Contains(last.Message, "waiting for volumes") {
+	w.Code, w.reason, w.message = report.SandboxNotCreated, last.Reason, systemdScopePrefix.ReplaceAllString(last.Message, "")
+	oldVolumeTimeout := last.Reason == "FailedSync" && strings.Contains(last.Message, "waiting for volumes")
+	if slices.Contains([]string{"FailedMount", "FailedAttachVolume", "FailedMapVolume"}, last.Reason) || oldVolumeTimeout {
 		w.Code = report.VolumeNotMounted
 	}
 	w.because = []report.Evidence{facts.EventEvidence(last, "the last failure")}
@@ -233,8 +237,8 @@ func waitsForNodesHelp(c *facts.Pod) []Wait {
 }
 
 const (
-	shortWait   = 70  // characters of a reason that stands in a headline
-	longestWait = 300 // and of one that is shown on one screen
+	maxHeadlineReason = 70  // characters of a reason that stands in a headline
+	maxReasonLength   = 300 // and of one that is shown on one screen
 )
 
 // Finding reports a wait that is not unusual yet, as evidence-missing: nothing is wrong, and nothing else is known.
@@ -260,11 +264,11 @@ func (w Wait) Finding(c *facts.Pod, code report.Code) report.Finding {
 
 func (w Wait) nodeOnItsWay(c *facts.Pod, code report.Code) report.Finding {
 	d := detail{reason: "WaitingForNewNode", shortFix: "wait for the new node", headline: "a node is on its way for it, as is usual",
-		figures: []report.Figure{{Name: "node", Text: check.Cut(w.comes, longestWait/2)}}}
+		figures: []report.Figure{{Name: "node", Text: check.Cut(w.comes, maxReasonLength/2)}}}
 	if waited := c.At.Sub(w.since); waited > usualForJoining {
 		d.headline = "a new node is launching for it, and is taking unusually long: " + check.Lasted(waited)
 		if m := newNodeClaim().FindStringSubmatch(w.comes); m != nil {
-			d.remedy = seesNodeClaim(m[1])
+			d.remedy = inspectNodeClaim(m[1])
 		}
 	}
 	return w.finding(c, code, d)
@@ -294,19 +298,19 @@ func (w Wait) finding(c *facts.Pod, code report.Code, d detail) report.Finding {
 			f.Cap(report.Likely)
 		}
 	}
-	f.Figures = report.Figures(d.figures).Top(mostFigures)
+	f.Figures = report.Figures(d.figures).Top(maxFigures)
 	says, quoted := facts.CauseIn(cmp.Or(w.says, w.message)), w.cause == "" && w.message != ""
 	if d.headline == "" {
 		line, _, _ := strings.Cut(says, "\n")
-		f.Headline, quoted = check.Cut(line, shortWait), true
-		if len(text) <= shortWait {
+		f.Headline, quoted = check.Cut(line, maxHeadlineReason), true
+		if len(text) <= maxHeadlineReason {
 			f.Headline, quoted = strings.TrimSuffix(text, "."), false
 		}
 	}
 	if quoted {
-		f.Figures = append(f.Figures, report.FigureMessage.Row(check.CutInside(says, longestWait)))
+		f.Figures = append(f.Figures, report.FigureMessage.Row(check.CutInside(says, maxReasonLength)))
 	}
-	if code == w.Code && !w.since.IsZero() && len(f.Figures) <= mostFigures {
+	if code == w.Code && !w.since.IsZero() && len(f.Figures) <= maxFigures {
 		f.Figures = append(f.Figures, report.Figure{Name: "waiting", Text: fmt.Sprintf("since %s, for %s", c.Clocks([]time.Time{w.since}), check.Lasted(c.At.Sub(w.since)))})
 	}
 	return f

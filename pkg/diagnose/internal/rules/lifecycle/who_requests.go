@@ -14,8 +14,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// askedBy says which containers make up a pod's request, where its name alone does not: " (proxy 3500m, app 1)".
-func askedBy(c *facts.Pod, name corev1.ResourceName, wants int64) string {
+// requestBreakdown lists the containers that make up a pod's request, if there are several: " (proxy 3500m, app 1)".
+func requestBreakdown(c *facts.Pod, name corev1.ResourceName, wants int64) string {
 	var parts []string
 	var sum int64
 	for _, k := range c.Containers() {
@@ -23,7 +23,7 @@ func askedBy(c *facts.Pod, name corev1.ResourceName, wants int64) string {
 		switch {
 		case asks == 0:
 		case k.Init && !k.Sidecar:
-			if asks == wants { // it runs alone, and the others ask for less together
+			if asks == wants { // an init container, whose request exceeds the sum of the others
 				return fmt.Sprintf(" (for init container %s)", k.Name)
 			}
 		default:
@@ -40,8 +40,8 @@ func askedBy(c *facts.Pod, name corev1.ResourceName, wants int64) string {
 	return " (" + strings.Join(parts, ", ") + ")"
 }
 
-// takenBy says what the pods of a node request of a resource, and which of them most: that counts, whatever they use.
-func takenBy(r facts.Fit, name corev1.ResourceName) (f report.Figure, ok bool) {
+// largestRequests shows the total that a node's pods request of a resource, and the largest requests.
+func largestRequests(r facts.Fit, name corev1.ResourceName) (f report.Figure, ok bool) {
 	type holder struct {
 		name string
 		asks int64
@@ -65,11 +65,11 @@ func takenBy(r facts.Fit, name corev1.ResourceName) (f report.Figure, ok bool) {
 	if more := len(holders) - most; more > 0 {
 		text += fmt.Sprintf(" and %d more", more)
 	}
-	return report.Figure{Name: "used by", Text: check.Cut(text, longestWait/2)}, true
+	return report.Figure{Name: "used by", Text: check.Cut(text, maxReasonLength/2)}, true
 }
 
-// roomIsMade speaks of a pod for which the scheduler has ended others, which take their time.
-func roomIsMade(c *facts.Pod) (detail, bool) {
+// preemptionInProgress explains a pod that waits for the victims of its preemption to terminate.
+func preemptionInProgress(c *facts.Pod) (detail, bool) {
 	node := c.Object.Status.NominatedNodeName
 	pods, err := c.Snap.PodsOf(node)
 	if node == "" || err != nil {

@@ -24,7 +24,7 @@ func init() {
 	podRule(unusual(report.InitContainerRuns, initContainerRuns), report.InitContainerRuns)
 }
 
-// waitsForInit is a pod of which an init container is still at its work.
+// waitsForInit returns the wait of a pod whose init container is still running.
 func waitsForInit(c *facts.Pod) []Wait {
 	for _, k := range c.Containers() {
 		if !k.Init || k.Sidecar || !k.Running() {
@@ -33,10 +33,10 @@ func waitsForInit(c *facts.Pod) []Wait {
 		since := k.Status.State.Running.StartedAt.Time
 		w := Wait{Code: report.InitContainerRuns, Container: k.Name, cause: "InitContainerRunning", message: "the pod waits for it: it still runs", since: since, usual: usualForWork,
 			because: []report.Evidence{c.PodField(k.Field("status")+".state.running.startedAt", check.UTC(since), "the containers after it start when it completes")}}
-		if what, host := asksFor(&k.Container); what != "" {
+		if what, host := polledTarget(&k.Container); what != "" {
 			w.message = "it waits for " + what
 			w.because = append(w.because, c.PodField(k.Field("spec")+".command", what, "what it polls until it gets a response"))
-			w.remedy = seesService(c, what, host)
+			w.remedy = inspectService(c, what, host)
 		}
 		if again := k.Status.RestartCount; again > 0 { // some give up, and are started again
 			w.since = onNodeSince(c)
@@ -47,8 +47,8 @@ func waitsForInit(c *facts.Pod) []Wait {
 	return nil
 }
 
-// seesService says where to look for what an init container asks for.
-func seesService(c *facts.Pod, what, host string) report.Remedy {
+// inspectService is the advice to inspect the host that an init container polls.
+func inspectService(c *facts.Pod, what, host string) report.Remedy {
 	service, namespace := serviceOf(host, c.Object.Namespace)
 	if service == "" {
 		return report.Remedy{Summary: fmt.Sprintf("Check whether %s exists and responds to the node's pods.", what)}
@@ -57,7 +57,7 @@ func seesService(c *facts.Pod, what, host string) report.Remedy {
 		Steps: change.InspectNamed(namespace, "describe", []string{"service", service})}
 }
 
-// initContainerRuns says where to see what an init container does for so long: many wait for a Service.
+// initContainerRuns explains a long-running init container. Many wait for a Service.
 func initContainerRuns(c *facts.Pod, w Wait) report.Finding {
 	lasts := check.Lasted(c.At.Sub(w.since))
 	if w.remedy.Summary != "" {
@@ -68,8 +68,8 @@ func initContainerRuns(c *facts.Pod, w Wait) report.Finding {
 			Steps: change.Inspect(c.Object.Namespace, "logs", c.Object.Name, "-c", w.Container, "--tail=50")}})
 }
 
-// asked are the usual programs with which a script asks whether something is there, each with the host, and its port if it names one.
-var asked = sync.OnceValue(func() []*regexp.Regexp {
+// pollCommands matches common commands that poll a host, and captures the host and port.
+var pollCommands = sync.OnceValue(func() []*regexp.Regexp {
 	return []*regexp.Regexp{
 		regexp.MustCompile(`\b(?:nslookup|getent hosts|host|dig)\s+(?:[-+]\S+\s+)*([A-Za-z0-9$][\w.${}()-]*)`),
 		regexp.MustCompile(`\b(?:nc|ncat|netcat|telnet)\s+(?:-\w+\s+(?:\d+\s+)?)*([A-Za-z$][\w.${}()-]*|\d+(?:\.\d+){3})\s+(\d+|\$[\w{}]+)`),
@@ -82,8 +82,8 @@ var asked = sync.OnceValue(func() []*regexp.Regexp {
 
 var variable = regexp.MustCompile(`\$(?:\w+|\{\w+\}|\(\w+\))`)
 
-// asksFor is what a container's script asks for, and its host; "" where it is not known.
-func asksFor(k *corev1.Container) (what, host string) {
+// polledTarget returns the target that a container's script polls, and its host; "" if unknown.
+func polledTarget(k *corev1.Container) (what, host string) {
 	script := strings.Join(slices.Concat(k.Command, k.Args), " ")
 	expand := func(text string) string {
 		return variable.ReplaceAllStringFunc(text, func(name string) string {
@@ -94,7 +94,7 @@ func asksFor(k *corev1.Container) (what, host string) {
 			return k.Env[i].Value
 		})
 	}
-	for _, pattern := range asked() {
+	for _, pattern := range pollCommands() {
 		m := pattern.FindStringSubmatch(script)
 		if m == nil {
 			continue
@@ -127,9 +127,9 @@ func serviceOf(host, namespace string) (service, in string) {
 // pulling is the reason of the event with which the kubelet begins to pull an image.
 const pulling = "Pulling"
 
-// waitsForPull is a container whose image is on its way, by the last word of the kubelet about it.
+// waitsForPull returns the wait of a container whose last event is Pulling.
 func waitsForPull(c *facts.Pod) []Wait {
-	events := c.PodEvents(append([]string{pulling, "Pulled", "Failed", "BackOff", "Created"}, notPrepared...)...)
+	events := c.PodEvents(append([]string{pulling, "Pulled", "Failed", "BackOff", "Created"}, setupFailureReasons...)...)
 	if len(events) == 0 || events[len(events)-1].Reason != pulling {
 		return nil
 	}
@@ -144,18 +144,21 @@ func waitsForPull(c *facts.Pod) []Wait {
 		because: []report.Evidence{facts.EventEvidence(last, "the kubelet's last word about it")}}}
 }
 
-// longestBetweenFailed is how long a DaemonSet puts off the next pod where one after the other fails.
-const longestBetweenFailed = 15 * time.Minute
+// maxDaemonSetBackoff is the DaemonSet controller's longest back-off after failed pods.
+const maxDaemonSetBackoff = 15 * time.Minute
 
-// waitsAfterFailed is a pod of a DaemonSet that deletes those which fail on a node, and makes them anew: only the failed ones say why.
+// waitsAfterFailed returns the wait of a DaemonSet pod whose predecessors on the node failed and were deleted. Only they had the reason.
 func waitsAfterFailed(c *facts.Pod) []Wait {
 	by := metav1.GetControllerOfNoCopy(c.Object)
-	if by == nil || by.Kind != "DaemonSet" || c.Object.Status.Phase != corev1.PodPending || slices.ContainsFunc(c.Containers(), facts.Container.Running) {
+	ofDaemonSet := by != nil && by.Kind == "DaemonSet"
+	if !ofDaemonSet || c.Object.Status.Phase != corev1.PodPending || slices.ContainsFunc(c.Containers(), facts.Container.Running) {
 		return nil
 	}
 	failed := c.EventsOf(func(e *corev1.Event) bool {
 		o := e.InvolvedObject
-		return o.Kind == by.Kind && o.Name == by.Name && o.Namespace == c.Object.Namespace && !facts.LastSeen(*e).Before(c.Object.CreationTimestamp.Add(-longestBetweenFailed)) && strings.Contains(e.Message, " on node "+c.Object.Spec.NodeName+",")
+		aboutOwner := o.Kind == by.Kind && o.Name == by.Name && o.Namespace == c.Object.Namespace
+		recent := !facts.LastSeen(*e).Before(c.Object.CreationTimestamp.Add(-maxDaemonSetBackoff))
+		return aboutOwner && recent && strings.Contains(e.Message, " on node "+c.Object.Spec.NodeName+",")
 	}, "FailedDaemonPod")
 	if len(failed) == 0 {
 		return nil
@@ -167,15 +170,20 @@ func waitsAfterFailed(c *facts.Pod) []Wait {
 		because: []report.Evidence{facts.EventEvidence(last, "its DaemonSet creates a new pod for each that fails")}}}
 }
 
-// waitsUntold is a pod that does not come to its start, where no event is left that says why: they are kept for an hour.
-func waitsUntold(c *facts.Pod) []Wait {
+// waitsWithoutEvent returns the wait of a pod that is stuck without an event that explains it. Events expire after an hour.
+func waitsWithoutEvent(c *facts.Pod) []Wait {
 	all := c.Containers()
 	creating := func(k facts.Container) bool {
-		return k.Status != nil && k.Status.State.Waiting != nil && (k.Status.State.Waiting.Reason == "ContainerCreating" || k.Status.State.Waiting.Reason == "PodInitializing")
+		if k.Status == nil || k.Status.State.Waiting == nil {
+			return false
+		}
+		return k.Status.State.Waiting.Reason == "ContainerCreating" || k.Status.State.Waiting.Reason == "PodInitializing"
 	}
 	since := onNodeSince(c)
-	unseen := c.Object.Spec.NodeName != "" && c.Object.Status.Phase == corev1.PodPending && len(c.Object.Status.ContainerStatuses) == 0 && c.Object.Status.StartTime == nil
-	if c.Object.DeletionTimestamp != nil || !unseen && !slices.ContainsFunc(all, creating) || slices.ContainsFunc(all, facts.Container.Running) || c.At.Sub(since) < usualForPreparing {
+	noKubeletStatus := len(c.Object.Status.ContainerStatuses) == 0 && c.Object.Status.StartTime == nil
+	unseen := c.Object.Spec.NodeName != "" && c.Object.Status.Phase == corev1.PodPending && noKubeletStatus
+	starting := (unseen || slices.ContainsFunc(all, creating)) && !slices.ContainsFunc(all, facts.Container.Running)
+	if c.Object.DeletionTimestamp != nil || !starting || c.At.Sub(since) < usualForPreparing {
 		return nil
 	}
 	if _, err := c.Snap.Events(); err != nil {
@@ -187,7 +195,7 @@ func waitsUntold(c *facts.Pod) []Wait {
 	}
 	if last, ok := lastWarning(c); ok { // of a reason that is not known here
 		message = last.Reason + ": " + last.Message
-	} else if d, ok := untoldVolume(c); ok {
+	} else if d, ok := volumeCauseWithoutEvents(c); ok {
 		return []Wait{{Code: report.VolumeNotMounted, cause: d.reason, message: d.headline, found: &d, since: since, usual: usualForPreparing, remedy: d.remedy,
 			because: []report.Evidence{c.PodField("status.phase", string(corev1.PodPending), "its containers are still being created")}}}
 	}
@@ -196,7 +204,7 @@ func waitsUntold(c *facts.Pod) []Wait {
 		because: []report.Evidence{c.PodField("status.phase", string(corev1.PodPending), "its containers are still being created")}}}
 }
 
-// lastWarning is the last event of the pod that warns of anything but of its scheduling.
+// lastWarning returns the pod's last Warning event that is not about scheduling.
 func lastWarning(c *facts.Pod) (corev1.Event, bool) {
 	all, _ := c.Snap.Events()
 	var reasons []string
@@ -212,7 +220,7 @@ func lastWarning(c *facts.Pod) (corev1.Event, bool) {
 	return events[len(events)-1], true
 }
 
-// noScheduler is a pod that none has looked at: each scheduler writes why it found no node.
+// noScheduler returns the wait of a pod that no scheduler has tried to schedule.
 func noScheduler(c *facts.Pod) []Wait {
 	since := c.Object.CreationTimestamp.Time
 	if c.Object.Status.Phase != corev1.PodPending || since.IsZero() || len(c.Object.Spec.SchedulingGates) > 0 {

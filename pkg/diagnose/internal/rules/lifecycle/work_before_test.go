@@ -21,7 +21,7 @@ func TestAsksFor(t *testing.T) {
 		"until curl -s https://sso.example.com/ping; do sleep 1; done":                        {"sso.example.com", "", ""},
 		"/app/manage migrate": {"", "", ""},
 	} {
-		what, host := asksFor(&corev1.Container{Command: []string{"sh", "-c"}, Args: []string{script}, Env: env})
+		what, host := polledTarget(&corev1.Container{Command: []string{"sh", "-c"}, Args: []string{script}, Env: env})
 		service, namespace := "", ""
 		if what != "" {
 			service, namespace = serviceOf(host, "shop")

@@ -15,7 +15,7 @@ import (
 
 func init() { nodeRule(nodeKernelMemory, report.NodeImpaired) }
 
-// kernelTroubles are lines of the kernel about memory that are no kills.
+// kernelTroubles describes the kernel's memory messages other than OOM kills.
 var kernelTroubles = map[kernlog.NoteKind]struct {
 	reason        report.Reason
 	headline, fix string
@@ -31,7 +31,7 @@ var kernelTroubles = map[kernlog.NoteKind]struct {
 		"Check the full kernel log for an OOM kill and the largest process. Limit it, or add memory to the node."},
 }
 
-// nodeKernelMemory tells them on the node's report, the last of each kind.
+// nodeKernelMemory reports the last such message of each kind.
 func nodeKernelMemory(n *Node) []report.Finding {
 	log, err := n.KernelLog()
 	if err != nil {
@@ -44,9 +44,12 @@ func nodeKernelMemory(n *Node) []report.Finding {
 	var out []report.Finding
 	for _, kind := range []kernlog.NoteKind{kernlog.PanicOnOOM, kernlog.MemoryFailure, kernlog.SlabRefused, kernlog.ZoneUsedUp, kernlog.NoLargeBlock} {
 		note, ok := last[kind]
-		passes := kind == kernlog.ZoneUsedUp || kind == kernlog.NoLargeBlock
-		old := note.Time.HasWall && n.At.Sub(note.Time.Wall) > 24*time.Hour || note.Time.HasUptime && log.Last.Uptime-note.Time.Uptime > 24*time.Hour
-		if !ok || passes && old || kind == kernlog.ZoneUsedUp && len(log.Kills) > 0 {
+		transient := kind == kernlog.ZoneUsedUp || kind == kernlog.NoLargeBlock
+		oldByClock := note.Time.HasWall && n.At.Sub(note.Time.Wall) > 24*time.Hour
+		oldByUptime := note.Time.HasUptime && log.Last.Uptime-note.Time.Uptime > 24*time.Hour
+		expired := transient && (oldByClock || oldByUptime)
+		explainedByKill := kind == kernlog.ZoneUsedUp && len(log.Kills) > 0
+		if !ok || expired || explainedByKill {
 			continue
 		}
 		trouble := kernelTroubles[kind]

@@ -22,11 +22,14 @@ var (
 
 var usualAtStart = regexp.MustCompile(`invalid capacity 0|in memory cache|failed to get node info|(?i:listAndWatch)`)
 
-// kubeletComplains tells the gravest that the end of the log or the last events repeat. A sound kubelet says several of them once or twice
-// at its start, and a log does not tell whether it goes on: so it is an info.
+// kubeletComplains reports the most severe warning that repeats in the recent log or events. It is only informational: a healthy kubelet
+// logs several of them at startup, and a log does not show whether they continue.
 func kubeletComplains(n *Node) []report.Finding {
 	const again = 3
-	if _, up, known := n.Ready(); n.Name == "" || known && !up || len(n.Supposed) > 0 || len(n.flaps()) > 0 || len(nodeNotReady(n)) > 0 {
+	if n.Name == "" || n.NotReady() || len(n.Supposed) > 0 {
+		return nil
+	}
+	if len(n.flaps()) > 0 || len(nodeNotReady(n)) > 0 {
 		return nil
 	}
 	lines := n.LastOfKubelet()
@@ -54,8 +57,9 @@ func kubeletComplains(n *Node) []report.Finding {
 				times, words, last = max(times, logged), lines[j], facts.KubeletSays(lines[j], "what it complains of")
 			}
 		}
-		// Who keeps only a few lines has chosen them.
-		if times == 0 || times < again && (len(lines) > 2*again || last.Source != "kubelet:log" || usualAtStart.MatchString(words)) {
+		// In a short excerpt, the user chose each line, so one occurrence counts.
+		inExcerpt := len(lines) <= 2*again && last.Source == "kubelet:log" && !usualAtStart.MatchString(words)
+		if times == 0 || (times < again && !inExcerpt) {
 			continue
 		}
 		m, _ := kubeletWarnings.Match(words)

@@ -63,16 +63,16 @@ func TestReadLog(t *testing.T) {
 		{"not registered", []string{`E1120 09:58:12.1    42 kubelet.go:2448] "Error getting node" err="node \"n1\" not found"`}, `unheard: not registered: node "n1" not found`},
 	} {
 		r := logReader{node: "n1"}
-		for line := range facts.OldestFirst([]byte(strings.Join(c.lines, "\n")), enough) {
+		for line := range facts.OldestFirst([]byte(strings.Join(c.lines, "\n")), maxLogBytes) {
 			r.read(line)
 		}
 		log := r.result()
 		got := ""
 		switch {
-		case log.ended.known():
-			got = "ended: " + log.ended.words
-		case log.unheard.known():
-			got = "unheard: " + log.unheard.words
+		case log.exitCause.known():
+			got = "ended: " + log.exitCause.words
+		case log.apiError.known():
+			got = "unheard: " + log.apiError.words
 		case log.runtime.known():
 			got = "runtime: " + log.runtime.words
 		case log.network.known():

@@ -6,8 +6,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// LittleKnown adds to the finding that a node cannot be judged what is known all the same: that it is ready, or
-// how its kubelet's log ends. A kubelet that is well logs errors too, so that they are only quoted.
+// LittleKnown adds the Ready condition or the end of the kubelet log to a finding that evidence is missing. A healthy kubelet logs errors
+// too, so they are only quoted.
 func LittleKnown(node *facts.Node, f *report.Finding) {
 	n := nodeOf(node)
 	log := n.log()
@@ -24,7 +24,7 @@ func LittleKnown(node *facts.Node, f *report.Finding) {
 	}
 	f.Figures = append(f.Figures, report.Figure{Name: "log", Text: check.Cut(log.lastError, 300)})
 	f.Because = append(f.Because, facts.KubeletSays(log.lastError, "its last error"))
-	if ofRuntime.MatchString(log.lastError) {
+	if runtimeTimeout.MatchString(log.lastError) {
 		f.Headline = "its container runtime did not answer the kubelet in time"
 		f.Remedies = []report.Remedy{{Summary: "If these errors continue, restart the node's container runtime."}}
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// noNetwork says what of a node's network plugin is at fault, by the plugin's pods: what the runtime says is the same whatever it is.
+// noNetwork finds the fault from the CNI plugin's pods, because the runtime's message is the same for every cause.
 func (n *Node) noNetwork(f *report.Finding) {
 	pods, err := n.Snap.Pods()
 	if err != nil {
@@ -31,8 +31,9 @@ func (n *Node) noNetwork(f *report.Finding) {
 			continue
 		}
 		trouble := facts.PodTrouble(p)
+		moreRelevant := here == nil || (why == "" && trouble != "")
 		switch {
-		case p.Spec.NodeName == n.Name && (here == nil || why == "" && trouble != ""):
+		case p.Spec.NodeName == n.Name && moreRelevant:
 			here, why = p, trouble
 		case p.Spec.NodeName == "" && meantFor(p, n.Name):
 			waits = p
@@ -69,14 +70,17 @@ func (n *Node) noNetwork(f *report.Finding) {
 		tell(elsewhere, "runs on "+elsewhere.Spec.NodeName, "metadata.ownerReferences", "the network plugin's pod of another node")
 		f.Remedies = []report.Remedy{{Summary: fmt.Sprintf("Check why the DaemonSet %s leaves the node out: its nodeSelector, its affinity, or a taint that it does not tolerate.", owner),
 			Steps: change.Inspect(elsewhere.Namespace, "describe", "daemonset", owner)}}
-	case system && whole && n.PodsErr == nil && n.noneReady():
+	case system && whole && n.PodsErr == nil:
+		if !n.noneReady() {
+			return
+		}
 		f.Reason, f.ShortFix = "NoNetworkPlugin", "install a network plugin"
 		f.Headline = "it has no pod network, for the cluster has no network plugin"
 		f.Remedies = []report.Remedy{{Summary: "Install a network plugin, such as Flannel, Calico or Cilium: kubeadm brings none. The nodes are ready a minute later."}}
 	}
 }
 
-// pluginByLog names the network plugin's pod where only the kubelet's log tells of it.
+// pluginByLog names the CNI pod if only the kubelet log mentions it.
 func (n *Node) pluginByLog(f *report.Finding) {
 	e := n.log().plugin
 	namespace, name, ok := strings.Cut(e.words, "/")
@@ -90,7 +94,7 @@ func (n *Node) pluginByLog(f *report.Finding) {
 		Steps: change.InspectNamed(namespace, "logs", []string{name}, "--all-containers", "--tail", "50")}}
 }
 
-// noneReady says whether no node of the cluster is ready, and none has its network within the kubelet's own program, as k3s has.
+// noneReady reports whether no node is Ready, and none has an embedded CNI plugin as k3s does.
 func (n *Node) noneReady() bool {
 	nodes, err := n.Snap.Nodes()
 	return err == nil && !slices.ContainsFunc(nodes, func(o corev1.Node) bool {
@@ -100,7 +104,7 @@ func (n *Node) noneReady() bool {
 	})
 }
 
-// unscheduled is the scheduler's word on a pod that it puts nowhere.
+// unscheduled returns the scheduler's message for an unschedulable pod.
 func unscheduled(p *corev1.Pod) string {
 	for _, cond := range p.Status.Conditions {
 		if cond.Type == corev1.PodScheduled && cond.Status == corev1.ConditionFalse && cond.Message != "" {
@@ -111,7 +115,7 @@ func unscheduled(p *corev1.Pod) string {
 	return "the scheduler has not taken it yet"
 }
 
-// meantFor says whether a DaemonSet made the pod for a node: it names that in the pod's affinity.
+// meantFor reports whether a DaemonSet pod's node affinity targets this node.
 func meantFor(pod *corev1.Pod, node string) bool {
 	a := pod.Spec.Affinity
 	if a == nil || a.NodeAffinity == nil || a.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution == nil {

@@ -20,8 +20,7 @@ import (
 
 func init() { nodeRule(nodeCordoned, report.NodeCordoned) }
 
-// cordoners are programs that cordon nodes, by the annotation, label or taint that they leave there while they are at it, and by the
-// values of it that say that they are not.
+// cordoners are programs that cordon nodes, with the annotation, label or taint that each sets meanwhile, and its values that mean idle.
 var cordoners = []struct {
 	key, who string
 	idle     []string
@@ -59,7 +58,7 @@ func marks(o *corev1.Node) map[string]string {
 // upgradePlan is the label of the pods with which Rancher's system-upgrade-controller updates a node.
 const upgradePlan = "upgrade.cattle.io/plan"
 
-// upgradePod is the last pod of an upgrade of the node that has not come to its end; nil for none.
+// upgradePod returns the node's latest unfinished upgrade pod, or nil.
 func (n *Node) upgradePod() *corev1.Pod {
 	var last *corev1.Pod
 	for i := range n.Pods {
@@ -73,7 +72,7 @@ func (n *Node) upgradePod() *corev1.Pod {
 	return last
 }
 
-// cordonedBy is the program that is at work on the node, and the mark that tells it.
+// cordonedBy returns the program that cordoned the node, and the marker that identifies it.
 func (n *Node) cordonedBy() (who, key, state string) {
 	all := marks(n.Object)
 	for _, c := range cordoners {
@@ -87,14 +86,16 @@ func (n *Node) cordonedBy() (who, key, state string) {
 	return "", "", ""
 }
 
-// removed are the taints of autoscalers on nodes that they are about to remove.
-var removed = []string{"ToBeDeletedByClusterAutoscaler", "karpenter.sh/disrupted", "karpenter.sh/disruption"}
+// scaleDownTaints are the taints of autoscalers on nodes that they are about to remove.
+var scaleDownTaints = []string{"ToBeDeletedByClusterAutoscaler", "karpenter.sh/disrupted", "karpenter.sh/disruption"}
 
-// nodeCordoned speaks of a node that takes no new pods as somebody wants it so. One that an
-// autoscaler removes is left out: that is told as such.
+// nodeCordoned reports a cordoned node, unless an autoscaler is removing it, which other rules report.
 func nodeCordoned(n *Node) []report.Finding {
 	o := n.Object
-	if o == nil || !o.Spec.Unschedulable || o.DeletionTimestamp != nil || slices.ContainsFunc(o.Spec.Taints, func(t corev1.Taint) bool { return slices.Contains(removed, t.Key) }) {
+	if o == nil || !o.Spec.Unschedulable {
+		return nil
+	}
+	if o.DeletionTimestamp != nil || slices.ContainsFunc(o.Spec.Taints, func(t corev1.Taint) bool { return slices.Contains(scaleDownTaints, t.Key) }) {
 		return nil
 	}
 	f := report.NewFinding(report.NodeCordoned, report.Proven, n.Subject(), "The node is cordoned: the scheduler gives it no new pods, and those that are there go on.", n.APIEvidence("spec.unschedulable", "true", ""))
@@ -126,7 +127,8 @@ func nodeCordoned(n *Node) []report.Finding {
 	if stay := n.ownPods(); len(stay) > 0 && n.PodsErr == nil {
 		f.Figures = append(f.Figures, report.Figure{Name: "pods", Text: fmt.Sprintf("%s remaining: %s", check.Plural(len(stay), "pod"), check.Cut(strings.Join(stay, ", "), 100))})
 	}
-	if stops := n.stopsDrain(); stops != "" && n.PodsErr == nil && who == "" && !n.onlyControlPlane() {
+	drainedByHand := who == "" && !n.onlyControlPlane()
+	if stops := n.drainBlockers(); stops != "" && n.PodsErr == nil && drainedByHand {
 		f.Figures = append(f.Figures, report.Figure{Name: "drain", Text: stops})
 		f.Remedies = append(f.Remedies, nodefix.Drain(n.Node, "To empty the node, drain it with the flags that its pods need.", ""))
 	}
@@ -139,11 +141,12 @@ func (n *Node) onlyControlPlane() bool {
 	nodes, err := n.Snap.Nodes()
 	_, controlPlane := n.Object.Labels["node-role.kubernetes.io/control-plane"]
 	_, master := n.Object.Labels["node-role.kubernetes.io/master"]
-	return err == nil && len(nodes) == 1 && (controlPlane || master)
+	singleNode := err == nil && len(nodes) == 1
+	return singleNode && (controlPlane || master)
 }
 
-// stopsDrain says which pods kubectl drain refuses to move, and without which flag.
-func (n *Node) stopsDrain() string {
+// drainBlockers lists the pods that block kubectl drain, and the flag that each needs.
+func (n *Node) drainBlockers() string {
 	pods := make([]*corev1.Pod, len(n.Pods))
 	for i := range n.Pods {
 		pods[i] = &n.Pods[i]

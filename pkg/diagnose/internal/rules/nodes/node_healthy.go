@@ -44,7 +44,8 @@ func nodeHealthy(n *facts.Node, findings []report.Finding) []report.Finding {
 			because = append(because, n.FileEvidence(facts.MemoryStatePath, "policyName", state.PolicyName, managers.Verified(state.Checksums)))
 		}
 	}
-	if g, ok := n.Kubepods(); ok && n.Object != nil && n.ConfigErr == nil && n.KubepodsWants() != nil {
+	settingsKnown := n.Object != nil && n.ConfigErr == nil
+	if g, ok := n.Kubepods(); ok && settingsKnown && n.KubepodsWants() != nil {
 		if l, err := g.MemoryMax(); err == nil {
 			checked = append(checked, "the limits of all pods against capacity minus reservations")
 			because = append(because, n.FileEvidence(g.File("memory.max"), "", l.String(), "the limit of all pods"))
@@ -118,7 +119,7 @@ func notChecked(n *facts.Node) (missing []string) {
 	if !read {
 		missing = append(missing, "cgroups")
 	}
-	if log, err := n.KernelLog(); err != nil && snapshot.Reason(err) == snapshot.ReasonUnreadable || log.Missed > 0 { // it may have had OOM kills
+	if log, err := n.KernelLog(); (err != nil && snapshot.Reason(err) == snapshot.ReasonUnreadable) || log.Missed > 0 { // it may have had OOM kills
 		missing = append(missing, "kernel log")
 	}
 	if _, err := n.Snap.PodsOf(n.Name); err != nil || n.PodsErr != nil {

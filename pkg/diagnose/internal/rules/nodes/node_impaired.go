@@ -24,8 +24,8 @@ func init() { nodeRule(nodeImpaired, report.NodeImpaired) }
 // uninitialized is the taint that a node has until the cloud's controller has set it up.
 const uninitialized = "node.cloudprovider.kubernetes.io/uninitialized"
 
-// reported are faults of a node that the node problem detector writes into its conditions.
-var reported = map[corev1.NodeConditionType]struct{ headline, fix string }{
+// problemConditions are faults of a node that the node problem detector writes into its conditions.
+var problemConditions = map[corev1.NodeConditionType]struct{ headline, fix string }{
 	"ReadonlyFilesystem":          {"one of its disks can no longer be written", "Check the kernel log, repair or replace the disk, and reboot the node."},
 	"KernelDeadlock":              {"its kernel hangs in part", "Check the kernel log for the hung task, and reboot the node."},
 	"XfsShutdown":                 {"the kernel has shut down one of its file systems", "Check the kernel log, repair or replace the disk, and reboot the node."},
@@ -41,9 +41,9 @@ var reported = map[corev1.NodeConditionType]struct{ headline, fix string }{
 	corev1.NodeNetworkUnavailable: {"it has no route to the pod network", "Check whether the network plugin's pod runs there, and whether the cloud controller can create a route for the node."},
 }
 
-// nodeImpaired speaks of a node that is ready by its kubelet, and in trouble all the same.
+// nodeImpaired reports problems of a node that is Ready.
 func nodeImpaired(n *Node) []report.Finding {
-	if _, up, known := n.Ready(); !known || !up || len(n.Supposed) > 0 || n.Object.DeletionTimestamp != nil {
+	if !n.InService() {
 		return nil
 	}
 	var out []report.Finding
@@ -53,8 +53,8 @@ func nodeImpaired(n *Node) []report.Finding {
 		out = append(out, f)
 	}
 	for _, cond := range n.Object.Status.Conditions {
-		fault, ok := reported[cond.Type]
-		if !ok || cond.Status != corev1.ConditionTrue || n.At.Sub(cond.LastTransitionTime.Time) < settles {
+		fault, ok := problemConditions[cond.Type]
+		if !ok || cond.Status != corev1.ConditionTrue || n.At.Sub(cond.LastTransitionTime.Time) < startupGracePeriod {
 			continue
 		}
 		e := n.APIEvidence(fmt.Sprintf("status.conditions[%s]", cond.Type), string(cond.Status), cond.Message)
@@ -66,17 +66,17 @@ func nodeImpaired(n *Node) []report.Finding {
 		add(report.Reason(cond.Type), fault.headline, r, []report.Figure{report.FigureMessage.Row(check.Clip(strings.TrimSpace(cond.Reason + ": " + cond.Message)))}, e)
 	}
 	for _, t := range n.Object.Spec.Taints {
-		if t.Key == uninitialized && n.At.Sub(n.Object.CreationTimestamp.Time) > settles {
+		if t.Key == uninitialized && n.At.Sub(n.Object.CreationTimestamp.Time) > startupGracePeriod {
 			add("NodeUninitialized", "the cloud controller has not initialized it, so it accepts no pods",
 				report.Remedy{Summary: "Check whether the cloud controller manager runs, and what it logs: it removes the taint. If there is none, remove --cloud-provider=external from the kubelet's arguments.",
 					Steps: change.Inspect("kube-system", "get", "pods")}, nil, n.APIEvidence("spec.taints", t.Key, string(t.Effect)))
 		}
 	}
-	return slices.Concat(out, n.flaps(), n.tellsTooLittle())
+	return slices.Concat(out, n.flaps(), n.underreportsCapacity())
 }
 
-// repeats are events of a node that are usual once, and are trouble when they come again and again.
-var repeats = []struct {
+// recurringEvents are node events that are normal once, and a problem if they recur.
+var recurringEvents = []struct {
 	reason, says string // a part of the message, for events of that reason which others write too
 	several      int
 	headline     string // %s is how often
@@ -89,9 +89,9 @@ var repeats = []struct {
 	{"Starting", "kubelet", 5, "its kubelet was started %s", "Check the kubelet's log for why it exits or what restarts it.", nodefix.ReadsKubeletLog},
 }
 
-// flaps speaks of a node that is ready now, and was not several times a day, last within the hour that events are kept.
+// flaps reports a Ready node that was NotReady several times in a day, most recently within the last hour.
 func (n *Node) flaps() []report.Finding {
-	for _, r := range repeats {
+	for _, r := range recurringEvents {
 		times, span := 0, time.Duration(0)
 		var last corev1.Event
 		for _, e := range n.EventsOf(n.IsNodeEvent, r.reason) {
@@ -118,14 +118,14 @@ func (n *Node) flaps() []report.Finding {
 		remedy := r.step(n.Node)
 		remedy.Summary = r.fix
 		f.Remedies = []report.Remedy{remedy}
-		n.lacked(&f)
+		n.lastNotReadyCause(&f)
 		return []report.Finding{f}
 	}
 	return nil
 }
 
-// tellsTooLittle speaks of a kubelet that counts fewer CPUs or less memory than the machine has. It counts once, at its start.
-func (n *Node) tellsTooLittle() []report.Finding {
+// underreportsCapacity reports a kubelet whose capacity is below the machine's CPUs or memory. The kubelet counts them only at startup.
+func (n *Node) underreportsCapacity() []report.Finding {
 	capacity := n.Object.Status.Capacity
 	finding := func(name corev1.ResourceName, told, has string, machine report.Evidence) []report.Finding {
 		headline := fmt.Sprintf("its kubelet counts %s, and the machine has %s", told, has)
@@ -151,13 +151,13 @@ func (n *Node) tellsTooLittle() []report.Finding {
 	return nil
 }
 
-// lacked adds what a node lacked when it was not ready last, by its kubelet's log.
-func (n *Node) lacked(f *report.Finding) {
+// lastNotReadyCause adds the cause of the last NotReady period, from the kubelet log.
+func (n *Node) lastNotReadyCause(f *report.Finding) {
 	log := n.log()
 	for _, e := range []struct {
-		said
+		logEntry
 		table *signatures.Table
-	}{{log.ended, startErrors}, {log.lacked, notReadyMessages}, {log.unheard, apiErrors}} {
+	}{{log.exitCause, startErrors}, {log.lastNotReadyCause, notReadyMessages}, {log.apiError, apiErrors}} {
 		if !e.known() || justStarted.MatchString(e.words) {
 			continue
 		}

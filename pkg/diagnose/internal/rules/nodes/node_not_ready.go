@@ -36,11 +36,11 @@ var (
 // repairedAfter is how long a node is not ready before Karpenter would repair it, if it does.
 const repairedAfter = 30 * time.Minute
 
-// settles is how long a new node may take until it is ready.
-const settles = 5 * time.Minute
+// startupGracePeriod is how long a new node may take until it is ready.
+const startupGracePeriod = 5 * time.Minute
 
-// nodeNotReady speaks of a node that is not ready and of which no other rule knows why:
-// by the kubelet's log if it ended at its start, else by the node's own condition.
+// nodeNotReady explains a NotReady node that no other rule does: from the kubelet log if it failed to start, or else from the Ready
+// condition.
 func nodeNotReady(n *Node) []report.Finding {
 	cond, up, known := n.Ready()
 	if n.Name == "" || len(n.Supposed) > 0 || up {
@@ -50,8 +50,8 @@ func nodeNotReady(n *Node) []report.Finding {
 		return nil
 	}
 	log := n.log()
-	if log.ended.known() {
-		return []report.Finding{n.startFailed(log.ended)}
+	if log.exitCause.known() {
+		return []report.Finding{n.startFailed(log.exitCause)}
 	}
 	if !known {
 		return n.byLogAlone(log)
@@ -60,24 +60,24 @@ func nodeNotReady(n *Node) []report.Finding {
 		return nil
 	}
 	if _, words, ok := strings.Cut(cond.Message, "Failed to start ContainerManager "); ok {
-		f := n.startFailed(said{words: words, line: cond.Message})
+		f := n.startFailed(logEntry{words: words, line: cond.Message})
 		f.Because = n.ReadyEvidence()
 		return []report.Finding{f}
 	}
 	f := n.notReady(cond, log)
-	if n.begins(cond, &f) {
+	if n.stillStarting(cond, &f) {
 		f.Severity = report.Info
 	}
 	return []report.Finding{f}
 }
 
-// byLogAlone speaks of a node whose object is not there, or has no such condition yet.
+// byLogAlone explains a node from its kubelet log, if the Node or its Ready condition is missing.
 func (n *Node) byLogAlone(log kubeletLog) []report.Finding {
-	const again = 3 // others also come from a kubelet that is well, for a moment
-	if e := log.unheard; e.known() && (e.times >= again || ofRegistration.MatchString(e.line)) {
-		return []report.Finding{n.notHeard(e, "")}
+	const again = 3 // a healthy kubelet logs such errors once or twice
+	if e := log.apiError; e.known() && (e.times >= again || registrationError.MatchString(e.line)) {
+		return []report.Finding{n.cannotPostStatus(e, "")}
 	}
-	for _, e := range []said{log.runtime, log.network} {
+	for _, e := range []logEntry{log.runtime, log.network} {
 		if !e.known() || justStarted.MatchString(e.words) {
 			continue
 		}
@@ -88,17 +88,17 @@ func (n *Node) byLogAlone(log kubeletLog) []report.Finding {
 	return nil
 }
 
-// justStarted is what a kubelet says of its node until it has asked its runtime for the first time.
+// justStarted matches the Ready messages of a kubelet that has not checked its runtime yet.
 var justStarted = regexp.MustCompile(`status check may not have completed yet|has yet to be successful|missing node capacity|network state unknown`)
 
-// begins says of a node that is not ready yet, as is usual for a while after it joined or its kubelet was started.
-func (n *Node) begins(cond corev1.NodeCondition, f *report.Finding) bool {
+// stillStarting handles a node that is briefly NotReady after it joined or its kubelet restarted.
+func (n *Node) stillStarting(cond corev1.NodeCondition, f *report.Finding) bool {
 	const starts = 2 * time.Minute
 	age, since := n.At.Sub(n.Object.CreationTimestamp.Time), n.At.Sub(cond.LastTransitionTime.Time)
 	switch {
 	case n.NoClock: // its age is only a lower bound
 		return false
-	case age < settles:
+	case age < startupGracePeriod:
 		f.Figures = append([]report.Figure{report.FigureCause.Row(f.Headline)}, f.Figures...)
 		f.Headline = fmt.Sprintf("it joined %s ago and is not ready yet", check.Lasted(age))
 	case since < starts && justStarted.MatchString(cond.Message):
@@ -111,15 +111,14 @@ func (n *Node) begins(cond corev1.NodeCondition, f *report.Finding) bool {
 	return true
 }
 
-// switchedOff is the taint of a node whose machine is stopped.
-const switchedOff = "node.cloudprovider.kubernetes.io/shutdown"
+// shutdownTaint is the taint of a node whose machine is stopped.
+const shutdownTaint = "node.cloudprovider.kubernetes.io/shutdown"
 
-// ofRegistration are lines of a kubelet whose node the API server does not have, or does not let it see. Others also come
-// from one that is well, for a moment.
-var ofRegistration = regexp.MustCompile(`register node|\*v1\.Node\b|signed certificate|certificate has expired|waiting to be issued|agent configuration`)
+// registrationError matches the errors of a kubelet that cannot register or read its Node. A healthy kubelet briefly logs the other errors too.
+var registrationError = regexp.MustCompile(`register node|\*v1\.Node\b|signed certificate|certificate has expired|waiting to be issued|agent configuration`)
 
-// startFailed says why the kubelet ends at its start, in its own words.
-func (n *Node) startFailed(e said) report.Finding {
+// startFailed reports the error with which the kubelet exits at startup.
+func (n *Node) startFailed(e logEntry) report.Finding {
 	code, cause, remedies := n.startErrorMeans(e.words)
 	f := report.NewFinding(code, report.Proven, n.Subject(),
 		fmt.Sprintf("The kubelet does not start, by its own log: %s.", strings.TrimSuffix(check.Clip(e.words), ".")), e.evidence("the kubelet's last message before it exited"))
@@ -195,10 +194,10 @@ func (n *Node) rejectedCheckpoint(m signatures.Match, words string) (diagnosis.C
 	return cause, nodefix.DrainAndDelete(managers.Of(n.Node), file)
 }
 
-// reservedCgroup is what a kubelet says that is to keep a reservation by a cgroup, and cannot.
+// reservedCgroup matches the error of a kubelet that cannot enforce a reservation on its cgroup.
 var reservedCgroup = regexp.MustCompile(`enforce (System|Kube) Reserved Cgroup Limits on \\?"([^"\\]*)`)
 
-// reservedCgroupRemedy mends the cgroup of a reservation: who is "system" or "kube".
+// reservedCgroupRemedy fixes the cgroup of a reservation. who is "system" or "kube".
 func reservedCgroupRemedy(who, group, words string, restart change.Steps) report.Remedy {
 	setting := who + "ReservedCgroup"
 	r := report.Remedy{
@@ -216,21 +215,21 @@ func reservedCgroupRemedy(who, group, words string, restart change.Steps) report
 	return r
 }
 
-// notReady tells of the node's condition.
+// notReady reports the node's Ready condition.
 func (n *Node) notReady(cond corev1.NodeCondition, log kubeletLog) report.Finding {
 	since := ""
 	if !cond.LastTransitionTime.IsZero() {
 		since = " since " + check.UTC(cond.LastTransitionTime.Time)
 	}
 	if cond.Status == corev1.ConditionUnknown {
-		return n.silent(cond, log, since)
+		return n.unreachable(cond, log, since)
 	}
 	f := report.NewFinding(report.NodeNotReady, report.Proven, n.Subject(), fmt.Sprintf("The kubelet reports that the node is not ready%s: %s.", since, strings.TrimSuffix(check.Clip(cond.Message), ".")), n.ReadyEvidence()...)
 	n.explain(&f, cond.Message)
 	return f
 }
 
-// explain says why a node cannot run pods, by the words of its kubelet.
+// explain describes why a node cannot run pods, by the words of its kubelet.
 func (n *Node) explain(f *report.Finding, words string) {
 	f.Reason, f.ShortFix, f.Headline = "KubeletNotReady", "check the kubelet's log", "the kubelet reports the node as not ready"
 	f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(words))}
@@ -243,10 +242,10 @@ func (n *Node) explain(f *report.Finding, words string) {
 	}
 }
 
-// silent speaks of a node whose kubelet the control plane does not hear any more, or never did.
-func (n *Node) silent(cond corev1.NodeCondition, log kubeletLog, since string) report.Finding {
-	if log.unheard.known() {
-		return n.notHeard(log.unheard, since)
+// unreachable reports a node whose kubelet has stopped posting its status, or never did.
+func (n *Node) unreachable(cond corev1.NodeCondition, log kubeletLog, since string) report.Finding {
+	if log.apiError.known() {
+		return n.cannotPostStatus(log.apiError, since)
 	}
 	f := report.NewFinding(report.NodeNotReady, report.Proven, n.Subject(), fmt.Sprintf("The node's kubelet has not answered%s: it does not run, or it does not reach the API server.", since), n.ReadyEvidence()...)
 	f.Reason, f.ShortFix, f.Headline = "NodeStatusUnknown", "check machine and kubelet", "its kubelet has not answered"+since
@@ -258,14 +257,14 @@ func (n *Node) silent(cond corev1.NodeCondition, log kubeletLog, since string) r
 		f.Figures = []report.Figure{{Name: "note", Text: "the node is cordoned and has only DaemonSet pods"}}
 		f.Remedies[0].Summary = "The node was drained, so it was probably shut down on purpose. If not, check the machine and the kubelet's log."
 	}
-	if slices.ContainsFunc(n.Object.Spec.Taints, func(t corev1.Taint) bool { return t.Key == switchedOff }) {
+	if slices.ContainsFunc(n.Object.Spec.Taints, func(t corev1.Taint) bool { return t.Key == shutdownTaint }) {
 		f.Reason, f.ShortFix, f.Headline = "InstanceStopped", "start the machine", "its machine is switched off, by the cloud"
-		f.Because = append(f.Because, n.APIEvidence("spec.taints", switchedOff, "the cloud's controller sees the machine stopped"))
+		f.Because = append(f.Because, n.APIEvidence("spec.taints", shutdownTaint, "the cloud's controller sees the machine stopped"))
 		f.Remedies = []report.Remedy{{Summary: "Start the machine in the cloud's console."}, {Summary: "If it is to stay off, delete the node, so that its pods go elsewhere.", Steps: change.Delete(change.Node(n.Name)),
 			Cautions: report.Warn(report.CautionDataLoss, "Its pods are deleted, and their data on its disks is lost.")}}
 		return f
 	}
-	for _, e := range []said{log.runtime, log.network} {
+	for _, e := range []logEntry{log.runtime, log.network} {
 		if e.known() {
 			n.explain(&f, e.words)
 			f.Cap(report.Likely)
@@ -277,7 +276,7 @@ func (n *Node) silent(cond corev1.NodeCondition, log kubeletLog, since string) r
 		f.Figures = append(f.Figures, report.Figure{Name: "log", Text: check.Clip(log.lastError)})
 		f.Because = append(f.Because, facts.KubeletSays(log.lastError, "its last error"))
 	}
-	n.before(&f, cond)
+	n.addOutageContext(&f, cond)
 	n.Gaps.AddFailure("nodes/"+n.Name+"/kubelet.log", report.FailureNotCollected, "", "why the kubelet does not answer", "the kubelet's log, from the node itself")
 	preserved := n.Object.Annotations[karpenter.DoNotRepairAnnotation] == "true" // someone wants to examine the machine
 	if n.Object.Labels[karpenter.NodePoolLabel] != "" && !preserved && n.At.Sub(cond.LastTransitionTime.Time) > repairedAfter {
@@ -287,15 +286,16 @@ func (n *Node) silent(cond corev1.NodeCondition, log kubeletLog, since string) r
 	return f
 }
 
-// before adds what the cluster knows of the time when the node fell silent: others that did so with it, and what its own events said last.
-func (n *Node) before(f *report.Finding, cond corev1.NodeCondition) {
+// addOutageContext adds the context of the outage: other nodes that became unreachable at the same time, and the node's last warning event.
+func (n *Node) addOutageContext(f *report.Finding, cond corev1.NodeCondition) {
 	const together, shortly = 2 * time.Minute, 10 * time.Minute
 	at := cond.LastTransitionTime.Time
 	var others []string
 	nodes, _ := n.Snap.Nodes()
 	for _, o := range nodes {
 		for _, c := range o.Status.Conditions {
-			if o.Name != n.Name && c.Type == corev1.NodeReady && c.Status == corev1.ConditionUnknown && c.LastTransitionTime.Sub(at).Abs() < together {
+			unreachable := c.Type == corev1.NodeReady && c.Status == corev1.ConditionUnknown
+			if o.Name != n.Name && unreachable && c.LastTransitionTime.Sub(at).Abs() < together {
 				others = append(others, o.Name)
 			}
 		}
@@ -307,7 +307,8 @@ func (n *Node) before(f *report.Finding, cond corev1.NodeCondition) {
 	}
 	events := n.EventsOf(func(e *corev1.Event) bool {
 		seen := facts.LastSeen(*e)
-		return n.IsNodeEvent(e) && e.Type == corev1.EventTypeWarning && seen.After(at.Add(-shortly)) && !seen.After(at)
+		justBefore := seen.After(at.Add(-shortly)) && !seen.After(at)
+		return n.IsNodeEvent(e) && e.Type == corev1.EventTypeWarning && justBefore
 	}, "SystemOOM", "OOMKilling", "EvictionThresholdMet", "FreeDiskSpaceFailed", "ImageGCFailed", "ContainerGCFailed", "TaskHung", "KernelOops", "Ext4Error", "IOError", "ReadonlyFilesystem")
 	if len(events) == 0 {
 		if len(others) == 0 {
@@ -318,9 +319,10 @@ func (n *Node) before(f *report.Finding, cond corev1.NodeCondition) {
 	last := events[len(events)-1]
 	f.Figures = append(f.Figures, report.Figure{Name: "event", Text: check.Cut(fmt.Sprintf("%s %s: %s", facts.LastSeen(last).UTC().Format("15:04 UTC"), last.Reason, last.Message), 200)})
 	f.Because = append(f.Because, facts.EventEvidence(last, "the last warning about the node before it fell silent"))
+	nodeWideOOM := last.Reason == "SystemOOM" || (last.Reason == "OOMKilling" && !strings.Contains(last.Message, "Memory cgroup"))
 	if n.Replayed(last) {
 		f.Figures[len(f.Figures)-1].Text += "; its kubelet had just restarted, and may have reported older kills"
-	} else if (last.Reason == "SystemOOM" || last.Reason == "OOMKilling" && !strings.Contains(last.Message, "Memory cgroup")) && len(others) == 0 {
+	} else if nodeWideOOM && len(others) == 0 {
 		f.Cap(report.Likely) // only the timing connects the two
 		f.Reason, f.ShortFix, f.Headline = "SilentAfterOOM", "restart the machine", "it ran out of memory, and has not answered since "+check.UTC(at)
 		f.Remedies[0].Summary = "If the machine does not answer, restart it in its console. Then set memory limits on its pods, and reserve memory for the system (systemReserved)."
@@ -335,8 +337,8 @@ func otherNodes(names []string) string {
 	return fmt.Sprintf("have %d other nodes", len(names))
 }
 
-// notHeard speaks of a kubelet that runs, by its log, and of which the API server takes no status.
-func (n *Node) notHeard(e said, since string) report.Finding {
+// cannotPostStatus reports a kubelet that is running, according to its log, but cannot post its status.
+func (n *Node) cannotPostStatus(e logEntry, since string) report.Finding {
 	cause, known := diagnosis.Recognize(n.Node, e.words, apiErrors)
 	if !known {
 		cause = diagnosis.Cause{Reason: "NodeStatusUpdateFailed", ShortFix: "check the kubelet's log", Headline: "the kubelet runs, but cannot update the node's status",

@@ -123,7 +123,7 @@ func notReadyFamily() bundletest.Family {
 	add("a panic over another state file", down(`panic: could not restore state from checkpoint: invalid character '"' after top-level value, please drain this node and delete pod allocation checkpoint file "/var/lib/kubelet/pod_status_manager_state" before restarting Kubelet`, "", "goroutine 375 [running]:"),
 		invalid, "rm /var/lib/kubelet/pod_status_manager_state")
 	add("an error that is not known", down(`E0701 10:02:16.075428    4948 kubelet_node_status.go:92] Unable to register node "mill" with API server: something new`), "node-not-ready@ likely", "NodeStatusUpdateFailed", `"something new"`)
-	add("its machine is off", bundletest.InOrder(down(), func(b *bundletest.Bundle) { b.Object().Spec.Taints = []corev1.Taint{{Key: switchedOff}} }), notReady, "its machine is switched off")
+	add("its machine is off", bundletest.InOrder(down(), func(b *bundletest.Bundle) { b.Object().Spec.Taints = []corev1.Taint{{Key: shutdownTaint}} }), notReady, "its machine is switched off")
 	add("its certificate ran out", down("E1111 00:15:53.851634   66610 transport.go:113] The currently active client certificate has expired, but the server is not responsive. A restart may be necessary to retrieve new initial credentials."),
 		"node-not-ready@ likely", "CertificateExpired")
 	add("it does not reach the API server", down(`E0714 12:48:49.303383   16170 reflector.go:153] k8s.io/client-go/informers/factory.go:135: Failed to list *v1beta1.CSIDriver: x`,
@@ -240,7 +240,7 @@ func TestErrorIn(t *testing.T) {
 		`"command failed" err=""`:                    "",
 		`kubelet exited: listen tcp :10250: in use `: "listen tcp :10250: in use",
 	} {
-		for _, phrase := range fatal {
+		for _, phrase := range fatalPhrases {
 			if i := strings.Index(line, phrase); i >= 0 {
 				if got := errorIn(line, i+len(phrase)); got != want {
 					t.Errorf("%s: %q, want %q", line, got, want)

@@ -1,5 +1,4 @@
-// Package nodes speaks of nodes that take no pods, or do not answer: why a kubelet does not start, by its own log, what it says of its
-// node, and who keeps pods away from it.
+// Package nodes has the rules for nodes that are NotReady, unreachable, impaired or cordoned.
 package nodes
 
 import (
@@ -13,7 +12,7 @@ import (
 type Node struct {
 	*facts.Node
 
-	// log is what the kubelet's log tells of it.
+	// log is the parsed kubelet log.
 	log func() kubeletLog
 }
 

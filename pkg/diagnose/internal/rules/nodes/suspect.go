@@ -14,14 +14,14 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// suspect is a pod that nothing keeps from filling the node's memory, and that began shortly before the node fell silent.
+// suspect is a pod without a memory limit that started shortly before the node became unreachable.
 type suspect struct {
-	pod       *corev1.Pod
-	container string
-	before    time.Duration
+	pod              *corev1.Pod
+	container        string
+	addOutageContext time.Duration
 }
 
-// suspects are few or none: where many such pods began, the node itself was started or emptied, and none stands out.
+// suspects returns none if many such pods started together, as after a node start, because no pod then stands out.
 func (n *Node) suspects(silent time.Time) []suspect {
 	const shortly, many = 10 * time.Minute, 3
 	if n.PodsErr != nil || silent.IsZero() || silent.Sub(n.Object.CreationTimestamp.Time) < shortly {
@@ -31,7 +31,8 @@ func (n *Node) suspects(silent time.Time) []suspect {
 	for i := range n.Pods {
 		pod := &n.Pods[i]
 		owner := metav1.GetControllerOfNoCopy(pod)
-		if !facts.Active(pod) || owner != nil && (owner.Kind == "DaemonSet" || owner.Kind == "Node") {
+		nodeOwned := owner != nil && (owner.Kind == "DaemonSet" || owner.Kind == "Node")
+		if !facts.Active(pod) || nodeOwned {
 			continue
 		}
 		c := facts.NewUnreadPod(n.Node, pod)
@@ -51,11 +52,11 @@ func (n *Node) suspects(silent time.Time) []suspect {
 	if len(out) > many {
 		return nil
 	}
-	slices.SortStableFunc(out, func(a, b suspect) int { return cmp.Compare(a.before, b.before) })
+	slices.SortStableFunc(out, func(a, b suspect) int { return cmp.Compare(a.addOutageContext, b.addOutageContext) })
 	return out
 }
 
-// suspectOf names what may have ended the node where nothing tells why it is silent, and says that it is no more than that.
+// suspectOf names a pod that may have made the node unreachable, as a suspicion only.
 func (n *Node) suspectOf(f *report.Finding, silent time.Time) {
 	all := n.suspects(silent)
 	if len(all) == 0 {
@@ -67,7 +68,7 @@ func (n *Node) suspectOf(f *report.Finding, silent time.Time) {
 		more = fmt.Sprintf(", and %d more like it", len(all)-1)
 	}
 	f.Figures = append(f.Figures, report.FigureCause.Row("not determined from the available data"),
-		report.Figure{Name: "suspect", Text: fmt.Sprintf("pod %s has no memory limit, and started %s earlier%s", name, check.Lasted(s.before), more)})
+		report.Figure{Name: "suspect", Text: fmt.Sprintf("pod %s has no memory limit, and started %s earlier%s", name, check.Lasted(s.addOutageContext), more)})
 	f.Because = append(f.Because, report.Evidence{Source: "api:pods/" + name, Field: fmt.Sprintf("spec.containers[%s].resources.limits.memory", s.container), Value: "(absent)",
 		Means: "it may have filled the node's memory, so that the kubelet came to a halt; nothing proves it"})
 	f.Remedies[0].Summary = "Check whether the machine answers. If it hangs, restart it in its console, and give that pod a memory limit first: it may do the same to the next node. If it responds, read the kubelet's log."
