@@ -17,13 +17,13 @@ import (
 // list can be added to one.
 const (
 	// Tiers of the simulation of a node or a pool.
-	tierChurn     check.Tier = iota * mostCandidates // the pool is disrupted too often
-	tierFrees                                        // a blocker whose fix frees nodes, as far as is known
-	tierShrinks                                      // the autoscaler is about to remove nodes
-	tierBlocks                                       // a blocker whose fix frees nothing
-	tierRemovable                                    // no blocker is known
-	tierNeedEnds                                     // a need that a change removes
-	tierNeeded                                       // the nodes are needed regardless
+	tierChurn     check.Tier = iota * maxCandidates // the pool is disrupted too often
+	tierFrees                                       // a blocker whose fix frees nodes, as far as is known
+	tierShrinks                                     // the autoscaler is about to remove nodes
+	tierBlocks                                      // a blocker whose fix frees nothing
+	tierRemovable                                   // no blocker is known
+	tierNeedEnds                                    // a need that a change removes
+	tierNeeded                                      // the nodes are needed regardless
 
 	tierUrgent     // what the other problems have to wait for
 	tierProblem    // a current warning or critical finding
@@ -40,8 +40,8 @@ const (
 	tierLast
 )
 
-// mostCandidates is how many blockers of a NodePool are simulated to find the one that leads.
-const mostCandidates = 3
+// maxCandidates is how many blockers of a NodePool are simulated to find the one that leads.
+const maxCandidates = 3
 
 func cordoned(f report.Finding) bool  { return f.Code == report.NodeCordoned }
 func removable(f report.Finding) bool { return f.Code == report.ProbablyRemovable }
@@ -64,7 +64,8 @@ func problemTier(f report.Finding) (check.Tier, bool) {
 // podTiers answer: what is wrong with this pod? The answer about a healthy one shows its memory.
 func podTiers(r check.Ranking, healthy bool) []check.Tier {
 	crashing := slices.ContainsFunc(r.Findings, func(f report.Finding) bool {
-		return (f.Code.Has(report.OutranksCPU) || termination.KilledByProbe(f)) && f.Severity != report.Info && !f.Past
+		current := f.Severity != report.Info && !f.Past
+		return current && (f.Code.Has(report.OutranksCPU) || termination.KilledByProbe(f))
 	})
 	return r.Each(func(f report.Finding) check.Tier {
 		group, role := f.Code.Group(), f.Plays()
@@ -112,14 +113,16 @@ func nodeTiers(r check.Ranking, v *report.NodeVerdict, supposed bool) []check.Ti
 	freeable := v != nil && v.Unblocked == report.FateDeleted && slices.ContainsFunc(r.Findings, func(f report.Finding) bool {
 		return f.Code.Has(report.Liftable) && f.Subject.Kind == "Node" && f.Plays() == report.RoleCause
 	})
-	drifted, calm := scaledown.Drifted(r.Findings), r.Findings[0].Severity == report.Info
+	drifted := scaledown.Drifted(r.Findings)
+	settingsAccepted := supposed && r.Findings[0].Severity == report.Info
+	beingRemoved := draining || freeable || slices.ContainsFunc(r.Findings, removable)
 	tiers := r.Each(func(f report.Finding) check.Tier {
 		scaleDown, role := f.Code.Group() == report.GroupShrinking, f.Plays()
 		switch tier, problem := problemTier(f); {
-		case supposed && calm && f.Code.Has(report.Decisive) && f.Code.Group() == report.GroupAdmission:
+		case settingsAccepted && f.Code.Has(report.Decisive) && f.Code.Group() == report.GroupAdmission:
 			return tierUrgent
-		case cordoned(f) && (draining || freeable || slices.ContainsFunc(r.Findings, removable)):
-			return tierOpen // what blocks its drain or its removal, or that it is about to go, is the news
+		case cordoned(f) && beingRemoved:
+			return tierOpen // the user knows of the cordon, and needs to know what blocks the removal
 		case f.Code.Has(report.Churn):
 			return tierLast // see weighChurn
 		case problem && (!scaleDown || tier == tierUrgent):
@@ -164,7 +167,8 @@ func weighChurn(r check.Ranking, tiers []check.Tier, asked string) []check.Tier 
 	tiers[i] = tierLast
 	f := r.Findings[check.Lead(r.Findings, tiers)]
 	_, problem := problemTier(f)
-	if fault := asked == "Node" && f.Subject.Kind != "NodePool" && !scaledown.AboutSize(f); !problem || !fault && f.Severity != report.Critical {
+	nodeFault := asked == "Node" && f.Subject.Kind != "NodePool" && !scaledown.AboutSize(f)
+	if outranksChurn := problem && (nodeFault || f.Severity == report.Critical); !outranksChurn {
 		tiers[i] = tierChurn
 	}
 	return tiers
@@ -175,12 +179,14 @@ func weighBlockers(r check.Ranking, tiers []check.Tier, v *report.NodeVerdict) {
 	i, consolidates := check.Lead(r.Findings, tiers), scaledown.Consolidates(r.Findings)
 	if isNeed(r.Findings[i]) {
 		i = slices.IndexFunc(r.Findings, func(f report.Finding) bool { return scaledown.Blocks(f) && !isNeed(f) })
-		if i < 0 || !consolidates && r.Findings[i].Severity == report.Info {
+		if i < 0 || (!consolidates && r.Findings[i].Severity == report.Info) {
 			return
 		}
 	}
 	blocker := r.Findings[i]
-	futile := r.Tried[i] && !frees(blocker) && consolidates && v.Unblocked == report.FateNeeded && blocker.Code.Has(report.Liftable)
+	freesNothing := r.Tried[i] && !frees(blocker)
+	neededRegardless := consolidates && v.Unblocked == report.FateNeeded
+	futile := freesNothing && neededRegardless && blocker.Code.Has(report.Liftable)
 	if need := slices.IndexFunc(r.Findings, isNeed); need >= 0 && futile && scaledown.Blocks(blocker) {
 		tiers[need] = tierNeeded
 	} else {
@@ -247,11 +253,13 @@ func weighPool(r check.Ranking, tiers []check.Tier, about report.Subject, pool P
 		return
 	}
 	lasting := false // an earlier blocker stays
-	for position, b := range pool.Blocking[:min(len(pool.Blocking), mostCandidates)] {
+	for position, b := range pool.Blocking[:min(len(pool.Blocking), maxCandidates)] {
 		i := findingOf(r.Findings, b)
-		// Only a setting of the whole NodePool can free nodes that are needed one by one.
-		if i < 0 || b.Nodes <= shrinks || b.Freeable == 0 && r.Findings[i].Subject != about {
+		if i < 0 || b.Nodes <= shrinks {
 			continue
+		}
+		if b.Freeable == 0 && r.Findings[i].Subject != about {
+			continue // only a setting of the whole NodePool can free nodes that are each needed
 		}
 		c := check.ShownCheck(r.Findings[i])
 		futile := c != nil && c.Reason == scaledown.ReasonFreesNothing

@@ -17,16 +17,16 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// History is what was stored of the past of pods, read once for several reports.
+// History is the Prometheus data of a snapshot, read once for several reports.
 type History struct {
-	told *prometheus.History // nil without one
+	data *prometheus.History // nil without one
 	gaps gap.Log
 }
 
-// ReadHistory reads what the snapshot has of the time since before until, or where these are 0 of all the past that it has.
+// ReadHistory reads the snapshot's history of the period since, which ends at until. With zero values it reads all of it.
 func ReadHistory(s *snapshot.Snapshot, since time.Duration, until time.Time) *History {
 	h := &History{}
-	h.told = past.Read(s, &h.gaps, since, until)
+	h.data = past.Read(s, &h.gaps, since, until)
 	return h
 }
 
@@ -36,10 +36,10 @@ func (o Options) history(s *snapshot.Snapshot, gaps *gap.Log) *prometheus.Histor
 		h = ReadHistory(s, 0, time.Time{})
 	}
 	gaps.Join(&h.gaps)
-	return h.told
+	return h.data
 }
 
-// GonePods explains the pods that only the history knows and that had trouble, the worst first: those of a workload that were replaced since.
+// GonePods explains the deleted pods that had a problem according to the history, the worst first.
 func GonePods(s *snapshot.Snapshot, o Options) []report.Report {
 	h := o.history(s, &gap.Log{})
 	if h == nil {
@@ -61,8 +61,8 @@ func GonePods(s *snapshot.Snapshot, o Options) []report.Report {
 	return out
 }
 
-// gone is a pod that only the history knows, or events that are left; false if they do not either.
-func gone(s *snapshot.Snapshot, pods []corev1.Pod, namespace, name string, o Options) (report.Report, bool) {
+// explainDeletedPod explains a pod that is only in the history or in events. It returns false if neither has it.
+func explainDeletedPod(s *snapshot.Snapshot, pods []corev1.Pod, namespace, name string, o Options) (report.Report, bool) {
 	if h := o.history(s, &gap.Log{}); h != nil {
 		for _, pod := range past.GonePods(h, pods) {
 			if pod.Name == name && (namespace == "" || pod.Namespace == namespace) {
@@ -70,15 +70,15 @@ func gone(s *snapshot.Snapshot, pods []corev1.Pod, namespace, name string, o Opt
 			}
 		}
 	}
-	return byEvents(s, o, namespace, name)
+	return explainByEvents(s, o, namespace, name)
 }
 
-// byEvents is a pod of which there are only events: it is gone if the pods that are there were read.
-func byEvents(s *snapshot.Snapshot, o Options, namespace, name string) (report.Report, bool) {
+// explainByEvents explains a pod of which there are only events. It counts as deleted if the list of pods was read.
+func explainByEvents(s *snapshot.Snapshot, o Options, namespace, name string) (report.Report, bool) {
 	all, _ := s.Events()
 	var events []corev1.Event
 	for _, e := range all {
-		if of := e.InvolvedObject; of.Kind == "Pod" && of.Name == name && (namespace == "" || of.Namespace == namespace) {
+		if of := e.InvolvedObject; refersToPod(of, namespace, name) {
 			events, namespace = append(events, e), of.Namespace
 		}
 	}
@@ -115,8 +115,8 @@ func byEvents(s *snapshot.Snapshot, o Options, namespace, name string) (report.R
 
 func gonePod(s *snapshot.Snapshot, o Options, h *prometheus.History, pod *corev1.Pod) report.Report {
 	n := facts.NewNode(s, pod.Spec.NodeName, o.At)
-	there, _ := s.Pods() // of none is known what it has in common with this one
-	c := past.NewGonePod(facts.NewUnreadPod(n, pod), h, there)
+	existing, _ := s.Pods()
+	c := past.NewGonePod(facts.NewUnreadPod(n, pod), h, existing)
 	gaps := &gap.Log{}
 	o.history(s, gaps)
 	q := questionOf(s, c.FindingsOfGone(o.Container))
@@ -132,4 +132,10 @@ func gonePod(s *snapshot.Snapshot, o Options, h *prometheus.History, pod *corev1
 		Findings:   findings,
 		Gaps:       gaps.List(),
 	}
+}
+
+// refersToPod matches any namespace if that is empty.
+func refersToPod(ref corev1.ObjectReference, namespace, name string) bool {
+	inNamespace := namespace == "" || ref.Namespace == namespace
+	return ref.Kind == "Pod" && ref.Name == name && inNamespace
 }

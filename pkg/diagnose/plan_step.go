@@ -17,7 +17,7 @@ func (r *Removal) withFirstStep(pool string, findings []report.Finding) []report
 		return findings
 	}
 	i, closeness := closestTo(step, findings)
-	for _, node := range step.Frees[:min(len(step.Frees), mostCandidates)] {
+	for _, node := range step.Frees[:min(len(step.Frees), maxCandidates)] {
 		if closeness > 0 {
 			break
 		}

@@ -27,7 +27,7 @@ import (
 func Pod(s *snapshot.Snapshot, namespace, name string, o Options) (report.Report, error) {
 	pods, err := s.Pods()
 	if err != nil {
-		if r, ok := gone(s, nil, namespace, name, o); ok {
+		if r, ok := explainDeletedPod(s, nil, namespace, name, o); ok {
 			return r, nil
 		}
 		return report.Report{}, facts.NoPodsError{Err: err}
@@ -37,7 +37,7 @@ func Pod(s *snapshot.Snapshot, namespace, name string, o Options) (report.Report
 	}
 	pod, err := facts.FindPod(pods, namespace, name)
 	if missing := (*facts.NotFoundError)(nil); errors.As(err, &missing) {
-		if r, ok := gone(s, pods, namespace, name, o); ok {
+		if r, ok := explainDeletedPod(s, pods, namespace, name, o); ok {
 			return r, nil
 		}
 	}

@@ -26,10 +26,10 @@ import (
 type Scope struct {
 	// Pods are those of a selection, nil for none.
 	Pods *workload.Selection
-	// Nodes says that nodes are looked at too, and what keeps them; NodePool keeps that, and the pods, to the nodes of one pool.
+	// Nodes adds the nodes and their scale-down blockers. NodePool limits nodes and pods to one pool.
 	Nodes    bool
 	NodePool string
-	// OwnerLabel is the label of pods and nodes that tells whose they are; "" is their namespace.
+	// OwnerLabel is the label that names the owner of a pod or node. By default the namespace is the owner.
 	OwnerLabel string
 }
 
@@ -45,7 +45,7 @@ type scanner struct {
 	hosts map[string]*scannedHost
 	// metrics are parsed once for all hosts.
 	metrics facts.PodMetrics
-	// silent are nodes that are not ready, and since when; unreached the pods on them that nothing else is known of.
+	// silent has the time since which each node is not ready. unreached has the pods there that show no other problem.
 	silent    map[string]time.Time
 	unreached map[string]*unreached
 }
@@ -128,11 +128,16 @@ func (h *scannedHost) report(pod *corev1.Pod, o Options) report.Report {
 	return report.Report{Metadata: report.Metadata{Namespace: pod.Namespace, Name: pod.Name, Node: h.Name}, Answer: answer, Findings: findings, Gaps: h.gaps}
 }
 
-// wants says whether a pod is one that is looked at.
-func (c *scanner) wants(pod *corev1.Pod) bool {
+// inScope reports whether the scan includes a pod.
+func (c *scanner) inScope(pod *corev1.Pod) bool {
 	sel := c.scope.Pods
-	return (sel.Namespace == "" || pod.Namespace == sel.Namespace) && (sel.Labels == nil || sel.Labels.Matches(labels.Set(pod.Labels))) &&
-		(sel.Fields == nil || sel.Fields.Matches(workload.PodFields(pod))) && (c.scope.NodePool == "" || c.poolOf(pod.Spec.NodeName) == c.scope.NodePool)
+	switch {
+	case sel.Namespace != "" && pod.Namespace != sel.Namespace,
+		sel.Labels != nil && !sel.Labels.Matches(labels.Set(pod.Labels)),
+		sel.Fields != nil && !sel.Fields.Matches(workload.PodFields(pod)):
+		return false
+	}
+	return c.scope.NodePool == "" || c.poolOf(pod.Spec.NodeName) == c.scope.NodePool
 }
 
 func (c *scanner) poolOf(node string) string {
@@ -142,7 +147,7 @@ func (c *scanner) poolOf(node string) string {
 	return ""
 }
 
-// census is that of the bundle, for which a part of the pods was kept, or of the pods that are there.
+// census returns the counts that a bundle stored when it kept only some pods, or else counts the pods.
 func (c *scanner) census(pods []corev1.Pod) *workload.Census {
 	if data, err := c.s.File(workload.CensusFile); err == nil {
 		census := &workload.Census{}
@@ -156,10 +161,10 @@ func (c *scanner) census(pods []corev1.Pod) *workload.Census {
 		c.gaps.AddError(workload.CensusFile, err, "how many pods look like those that are explained", "")
 	}
 	census := &workload.Census{At: c.options.At}
-	counted := map[string]bool{} // of two lists that a person joined, each pod counts once
+	counted := map[string]bool{} // concatenated lists can repeat a pod
 	for i := range pods {
 		name := pods[i].Namespace + "/" + pods[i].Name
-		if c.wants(&pods[i]) && !counted[name] {
+		if c.inScope(&pods[i]) && !counted[name] {
 			counted[name] = true
 			census.Count(&pods[i])
 		}
@@ -176,12 +181,13 @@ func (c *scanner) pods() error {
 	census := c.census(pods)
 	byName := map[string]*corev1.Pod{}
 	for i := range pods {
-		if c.wants(&pods[i]) {
+		if c.inScope(&pods[i]) {
 			byName[pods[i].Namespace+"/"+pods[i].Name] = &pods[i]
 		}
 	}
-	if all := *c.scope.Pods; census.Of != "" && all.Namespace == "" && all.Labels == nil && c.scope.NodePool == "" {
-		c.out.Of = census.Of // all that the bundle was made of
+	unfiltered := c.scope.Pods.Namespace == "" && c.scope.Pods.Labels == nil && c.scope.NodePool == ""
+	if census.Of != "" && unfiltered {
+		c.out.Of = census.Of // the selection that the bundle was collected with
 	}
 	if census.Of == "" || census.Of == c.out.Of { // else it counted more than is asked for
 		c.out.Pods.Total, c.out.Pods.AtLeast = census.Pods, census.Partial
@@ -204,33 +210,33 @@ func (c *scanner) pods() error {
 	c.measured(byName)
 	c.out.Missing = c.missingAccess()
 	if c.scope.NodePool == "" {
-		c.refusedPods()
+		c.addRejectedPods()
 	}
 	return nil
 }
 
-// judge explains the pods by which those of a look are judged. A second one with another cause speaks for itself alone.
+// judge explains the sample pods of a group with the same status. A sample with another cause than the first counts as one pod.
 func (c *scanner) judge(look *workload.Look, pods []*corev1.Pod) {
-	said := ""
+	firstKey := ""
 	for _, pod := range pods {
 		host := c.host(pod.Spec.NodeName)
 		r := host.report(pod, c.options)
 		j := scan.Judged{
 			Report: r, Of: scan.SubjectOf(look.Of), Pods: look.Pods, Down: look.Down, Nodes: len(look.On), Since: c.since(look, pod), Last: look.Last,
-			Owner: c.ownerOf(pod.Labels, pod.Namespace), Pool: c.poolOf(pod.Spec.NodeName), Begins: c.begins(pod),
+			Owner: c.ownerOf(pod.Labels, pod.Namespace), Pool: c.poolOf(pod.Spec.NodeName), Begins: c.isStarting(pod),
 		}
 		if since, silent := c.silent[pod.Spec.NodeName]; silent && scan.OfNode(r) {
 			j.Since = since
-			if c.scope.Nodes { // the node's row tells of them, and another pod of the rest
+			if c.scope.Nodes { // the node's row counts these pods, and the next sample stands for the rest
 				look = c.unreach(look, j.Owner)
 				continue
 			}
 		}
 		key := verdictKey(r)
 		switch {
-		case said == "":
-			said = key
-		case key == said:
+		case firstKey == "":
+			firstKey = key
+		case key == firstKey:
 			continue
 		default:
 			first := &c.judged[len(c.judged)-1]
@@ -239,7 +245,7 @@ func (c *scanner) judge(look *workload.Look, pods []*corev1.Pod) {
 		}
 		c.judged = append(c.judged, j)
 	}
-	if said == "" {
+	if firstKey == "" {
 		c.out.NotJudged += look.Pods
 	}
 }

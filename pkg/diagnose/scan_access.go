@@ -35,7 +35,7 @@ func (c *scanner) missingAccess() string {
 	namespace := c.scope.Pods.Namespace
 	mayExec := facts.ReadAccess(c.s).Allowed("create", change.Pod(namespace, ""), "exec")
 	switch {
-	case kubelet == nil || c.out.Pods.Measured > 0 && exec == nil:
+	case kubelet == nil, c.out.Pods.Measured > 0 && exec == nil:
 		return ""
 	case exec != nil:
 		return "cgroup stats: " + exec.Detail

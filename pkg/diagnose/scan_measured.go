@@ -19,7 +19,7 @@ import (
 
 // measured runs the rules on the pods that look well to the API server but have other evidence: their node was read
 // or is being deleted, or an event or their status shows a past failure. These are the rules of explain, so up to
-// mostQuiet a scan cannot miss what explain warns about.
+// maxQuietPods a scan cannot miss what explain warns about.
 func (c *scanner) measured(pods map[string]*corev1.Pod) {
 	type group struct {
 		look *workload.Look
@@ -78,7 +78,8 @@ func (c *scanner) withEvidence(pods map[string]*corev1.Pod) ([]*corev1.Pod, map[
 	}
 	metrics, _ := c.metrics()
 	for name, pod := range pods {
-		if len(metrics) == 0 || measured[name] || usageOnly[name] || pod.Status.Phase != corev1.PodRunning {
+		hasFigures := measured[name] || usageOnly[name]
+		if len(metrics) == 0 || hasFigures || pod.Status.Phase != corev1.PodRunning {
 			continue
 		}
 		if cpu, memory, known := kubeletstats.SharesOfLimits(metrics, pod); known {
@@ -98,13 +99,14 @@ func (c *scanner) withEvidence(pods map[string]*corev1.Pod) ([]*corev1.Pod, map[
 	}
 	var names []string
 	for name, pod := range pods {
-		if !nodes[pod.Spec.NodeName] && !usageOnly[name] && !failed[name] && pod.Status.Reason == "" {
+		failedBefore := failed[name] || pod.Status.Reason != ""
+		if !nodes[pod.Spec.NodeName] && !usageOnly[name] && !failedBefore {
 			continue
 		}
 		if debugpod.Is(pod) {
 			continue // its CPU limit throttles it by design
 		}
-		if one := (workload.Census{At: c.options.At}); !one.Count(pod) { // the census has a look for the others
+		if one := (workload.Census{At: c.options.At}); !one.Count(pod) { // the census already groups the others
 			names = append(names, name)
 		}
 	}
@@ -115,10 +117,10 @@ func (c *scanner) withEvidence(pods map[string]*corev1.Pod) ([]*corev1.Pod, map[
 			return false
 		}
 		seen++
-		return seen > mostQuiet
+		return seen > maxQuietPods
 	})
-	if seen > mostQuiet {
-		c.gaps.AddText(podsFile, check.Plural(seen-mostQuiet, "pod")+" with unremarkable CPU and memory figures were judged by those figures alone",
+	if seen > maxQuietPods {
+		c.gaps.AddText(podsFile, check.Plural(seen-maxQuietPods, "pod")+" with unremarkable CPU and memory figures were judged by those figures alone",
 			"their placement and configuration", "a narrower selection: -n or -l")
 	}
 	out := make([]*corev1.Pod, len(names))
@@ -128,8 +130,8 @@ func (c *scanner) withEvidence(pods map[string]*corev1.Pod) ([]*corev1.Pod, map[
 	return out, measured
 }
 
-// mostQuiet is how many pods get all rules although none of their figures stands out. The rules take milliseconds for each pod.
-const mostQuiet = 100
+// maxQuietPods is how many pods get all rules although none of their figures stands out. The rules take milliseconds for each pod.
+const maxQuietPods = 100
 
 // nearlyFull is a share of a limit below the rules' thresholds, because a figure may count memory differently.
 const nearlyFull = 0.8
@@ -137,6 +139,9 @@ const nearlyFull = 0.8
 // standsOut reports whether a pod's figures could lead to a finding about throttling or memory.
 func standsOut(r *report.TopPod) bool {
 	atLeast := func(share *float64, least float64) bool { return share != nil && *share >= least }
-	return r.CPU.Throttled != nil && atLeast(r.CPU.Throttled.Share, cputime.ThrottledShare) || r.CPU.Waiting != nil && r.CPU.Waiting.Share >= cpu.WaitingShare ||
-		atLeast(r.Memory.Share, nearlyFull) || r.OOMKills != nil && *r.OOMKills > 0
+	throttled := r.CPU.Throttled != nil && atLeast(r.CPU.Throttled.Share, cputime.ThrottledShare)
+	waitsForCPU := r.CPU.Waiting != nil && r.CPU.Waiting.Share >= cpu.WaitingShare
+	oomKilled := r.OOMKills != nil && *r.OOMKills > 0
+	lacksMemory := oomKilled || atLeast(r.Memory.Share, nearlyFull)
+	return throttled || waitsForCPU || lacksMemory
 }

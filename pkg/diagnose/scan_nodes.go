@@ -79,7 +79,7 @@ func (c *scanner) nodes() {
 		if known {
 			c.out.Nodes.Measured++
 		}
-		if !known && nodeWell(node) {
+		if !known && conditionsHealthy(node) {
 			continue
 		}
 		c.node(node)
@@ -122,8 +122,8 @@ func (c *scanner) node(node *corev1.Node) {
 	}
 }
 
-// nodeWell says that no condition of a node tells of trouble.
-func nodeWell(node *corev1.Node) bool {
+// conditionsHealthy reports whether no condition of a node shows a problem.
+func conditionsHealthy(node *corev1.Node) bool {
 	isReady := false
 	for _, cond := range node.Status.Conditions {
 		switch {

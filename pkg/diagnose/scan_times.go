@@ -8,26 +8,25 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// since is when the trouble of a look began, zero where only its last time is known.
+// since is when the problem of a group of pods began. It is zero if only the latest occurrence is known.
 func (c *scanner) since(look *workload.Look, pod *corev1.Pod) time.Time {
 	if first := c.firstEvent(pod); !first.IsZero() {
 		return earliest(look.Since, first)
 	}
-	const again = 3 // restarts from which on the last one was not the first sign
+	const manyRestarts = 3 // the last restart then says nothing of when the problem began
 	for _, k := range pod.Status.ContainerStatuses {
-		if k.RestartCount >= again {
+		if k.RestartCount >= manyRestarts {
 			return time.Time{}
 		}
 	}
 	return look.Since
 }
 
-// begins says that a pod may well become ready by itself: a container that still starts has as long as its startup probe gives it, and
-// any some minutes.
-func (c *scanner) begins(pod *corev1.Pod) bool {
+// isStarting reports whether a pod may still become ready by itself: within the time of its startup probe, or five minutes.
+func (c *scanner) isStarting(pod *corev1.Pod) bool {
 	const usual = 5 * time.Minute
 	if len(pod.Spec.SchedulingGates) > 0 && pod.Spec.NodeName == "" {
-		return true // somebody holds it, and will let it go
+		return true // a controller will remove the scheduling gate
 	}
 	allowed := usual
 	for _, k := range pod.Spec.Containers {
@@ -46,24 +45,27 @@ func (c *scanner) begins(pod *corev1.Pod) bool {
 			started = at
 		}
 	}
-	age := c.options.At.Sub(started) // below zero where another moment is asked about
-	return pod.Status.Phase == corev1.PodRunning && !started.IsZero() && age >= 0 && age < allowed
+	age := c.options.At.Sub(started) // negative if --at is earlier
+	young := !started.IsZero() && age >= 0 && age < allowed
+	return pod.Status.Phase == corev1.PodRunning && young
 }
 
-// firstEvent is the moment since which events tell of trouble with a pod, one after the other.
+// firstEvent is the time of the first event that reports a problem of the pod.
 func (c *scanner) firstEvent(pod *corev1.Pod) time.Time {
 	var first time.Time
 	for _, e := range c.s.EventsFor("BackOff", "Unhealthy", "Failed", "FailedScheduling", "FailedMount", "FailedAttachVolume", "FailedCreatePodSandBox") {
-		if of := e.InvolvedObject; of.Kind == "Pod" && of.Namespace == pod.Namespace && of.Name == pod.Name && (of.UID == "" || of.UID == pod.UID) {
+		of := e.InvolvedObject
+		sameName := of.Kind == "Pod" && of.Namespace == pod.Namespace && of.Name == pod.Name
+		if sameName && (of.UID == "" || of.UID == pod.UID) {
 			first = earliest(first, e.FirstTimestamp.Time)
 		}
 	}
 	return first
 }
 
-// earliest is the first of two moments that are known.
+// earliest is the earlier of two times, ignoring one that is zero.
 func earliest(a, b time.Time) time.Time {
-	if a.IsZero() || !b.IsZero() && b.Before(a) {
+	if a.IsZero() || (!b.IsZero() && b.Before(a)) {
 		return b
 	}
 	return a

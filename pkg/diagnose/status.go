@@ -30,7 +30,8 @@ func statusOf(c *facts.Pod, container string) statusReasons {
 		}
 	}
 	for _, k := range c.Containers() {
-		if k.Status == nil || container != "" && k.Name != container {
+		selected := container == "" || k.Name == container
+		if k.Status == nil || !selected {
 			continue
 		}
 		if w := k.Status.State.Waiting; w != nil {
@@ -60,10 +61,14 @@ func (s statusReasons) title(f report.Finding) string {
 		return cmp.Or(s.pod, s.waiting, s.terminated)
 	case category == report.CategoryTerminated && s.waiting == "CrashLoopBackOff":
 		return s.waiting
-	case category == report.CategoryTerminated && f.Subject.Container != "" && s.container.Running() && s.container.Status.RestartCount > 0:
+	case category == report.CategoryTerminated && f.Subject.Container != "" && s.runsAfterRestart():
 		return "Restarted" // kubectl shows it as Running
 	}
 	return ""
+}
+
+func (s statusReasons) runsAfterRestart() bool {
+	return s.container.Running() && s.container.Status.RestartCount > 0
 }
 
 // line is the Status line: every reason but the one that is shown as the title, the exit code and the restarts.
@@ -130,7 +135,8 @@ func entitleRemoval(byKarpenter bool) func([]report.Finding) []report.Finding {
 func eventStatus(s *snapshot.Snapshot, kind, name string) string {
 	var last *corev1.Event
 	for _, e := range s.EventsFor("DisruptionBlocked", "Unconsolidatable") {
-		if e.InvolvedObject.Kind == kind && e.InvolvedObject.Name == name && (last == nil || facts.LastSeen(*e).After(facts.LastSeen(*last))) {
+		aboutObject := e.InvolvedObject.Kind == kind && e.InvolvedObject.Name == name
+		if aboutObject && (last == nil || facts.LastSeen(*e).After(facts.LastSeen(*last))) {
 			last = e
 		}
 	}

@@ -17,21 +17,20 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// longestBetweenTries is how long controllers put off the next pod where one after the other is refused (1000 s), and some time for
-// the event.
-const longestBetweenTries = 20 * time.Minute
+// maxCreateBackoff is a controller's longest back-off after rejected pods (1000 s), plus time for the event to be written.
+const maxCreateBackoff = 20 * time.Minute
 
-// NotCreated explains the workloads of a selection whose pods the API server refuses: there is no pod that could be.
+// NotCreated explains the selected workloads that have no pod to explain, because the API server rejects their pods.
 func NotCreated(s *snapshot.Snapshot, sel workload.Selection, o Options) []report.Report {
 	n := facts.NewNode(s, "", o.At)
 	var out []report.Report
-	for _, r := range refusalsOf(s, n, sel) {
-		out = append(out, refusedReport(n, r))
+	for _, r := range rejectionsOf(s, n, sel) {
+		out = append(out, rejectionReport(n, r))
 	}
 	return out
 }
 
-func refusedReport(n *facts.Node, r lifecycle.Refusal) report.Report {
+func rejectionReport(n *facts.Node, r lifecycle.Refusal) report.Report {
 	findings, answer := questionOf(n.Snap, []report.Finding{lifecycle.NotCreated(n, r)}).Answer()
 	return report.Report{
 		APIVersion: report.APIVersion,
@@ -44,30 +43,34 @@ func refusedReport(n *facts.Node, r lifecycle.Refusal) report.Report {
 	}
 }
 
-// refusedPods are rows of a scan for pods that are not there, as the API server refuses them.
-func (c *scanner) refusedPods() {
+// addRejectedPods adds the rows for pods that the API server rejected.
+func (c *scanner) addRejectedPods() {
 	n := facts.NewNode(c.s, "", c.options.At)
-	for _, r := range refusalsOf(c.s, n, *c.scope.Pods) {
+	for _, r := range rejectionsOf(c.s, n, *c.scope.Pods) {
 		missing := int(max(r.Wants-r.Has, 1))
-		report := refusedReport(n, r)
+		report := rejectionReport(n, r)
 		c.judged = append(c.judged, scan.Judged{Report: report, Of: report.Findings[0].Subject, Pods: missing, Down: missing, Last: r.At, Owner: r.Of.Namespace})
 	}
 }
 
-// refusalsOf are those to the workloads of a selection. Of labels and fields nothing is known without a pod.
-func refusalsOf(s *snapshot.Snapshot, n *facts.Node, sel workload.Selection) []lifecycle.Refusal {
-	if sel.Labels != nil && !sel.Labels.Empty() || sel.Fields != nil && !sel.Fields.Empty() {
+// rejectionsOf returns the rejections of the selected workloads. A label or field selector matches none, because there is no pod.
+func rejectionsOf(s *snapshot.Snapshot, n *facts.Node, sel workload.Selection) []lifecycle.Refusal {
+	byLabel, byField := sel.Labels != nil && !sel.Labels.Empty(), sel.Fields != nil && !sel.Fields.Empty()
+	if byLabel || byField {
 		return nil
 	}
-	return slices.DeleteFunc(refusals(s, n), func(r lifecycle.Refusal) bool {
-		wanted := len(sel.Workloads) == 0 && (sel.Namespace == "" || sel.Namespace == r.Of.Namespace) || slices.ContainsFunc(sel.Workloads, func(ref workload.Ref) bool {
-			return ref.Kind.Kind == r.Of.Kind.Kind && ref.Name == r.Of.Name && (ref.Namespace == "" || ref.Namespace == r.Of.Namespace)
+	return slices.DeleteFunc(latestRejections(s, n), func(r lifecycle.Refusal) bool {
+		inNamespace := func(namespace string) bool { return namespace == "" || namespace == r.Of.Namespace }
+		if len(sel.Workloads) == 0 {
+			return !inNamespace(sel.Namespace)
+		}
+		return !slices.ContainsFunc(sel.Workloads, func(ref workload.Ref) bool {
+			return ref.Kind.Kind == r.Of.Kind.Kind && ref.Name == r.Of.Name && inNamespace(ref.Namespace)
 		})
-		return !wanted
 	})
 }
 
-// WithoutExplained leaves out of joined errors those about workloads without pods that reports explain.
+// WithoutExplained removes from joined errors each "no pods" error whose workload one of the reports explains.
 func WithoutExplained(err error, refused []report.Report) error {
 	if joined, ok := err.(interface{ Unwrap() []error }); ok {
 		var left []error
@@ -78,15 +81,15 @@ func WithoutExplained(err error, refused []report.Report) error {
 	}
 	var none *workload.NoPodsError
 	if errors.As(err, &none) && slices.ContainsFunc(refused, func(r report.Report) bool {
-		return none.Selection != nil || r.Metadata.Name == none.Workload.Name && r.Metadata.Namespace == none.Workload.Namespace
+		return none.Selection != nil || (r.Metadata.Name == none.Workload.Name && r.Metadata.Namespace == none.Workload.Namespace)
 	}) {
 		return nil
 	}
 	return err
 }
 
-// refusals are what the API server last refused to controllers that have no new pod since, by the workload as a person knows it.
-func refusals(s *snapshot.Snapshot, n *facts.Node) []lifecycle.Refusal {
+// latestRejections has the last rejected pod creation of each top-level workload that has created no pod since.
+func latestRejections(s *snapshot.Snapshot, n *facts.Node) []lifecycle.Refusal {
 	var out []lifecycle.Refusal
 	add := func(r lifecycle.Refusal) {
 		if i := slices.IndexFunc(out, func(o lifecycle.Refusal) bool { return o.Of.String() == r.Of.String() }); i < 0 {
@@ -103,18 +106,18 @@ func refusals(s *snapshot.Snapshot, n *facts.Node) []lifecycle.Refusal {
 	for _, e := range n.EventsOf(func(*corev1.Event) bool { return true }, "FailedCreate", "ReplicaSetCreateError") {
 		kind, known := workload.KindOf(e.InvolvedObject.Kind)
 		at := facts.LastSeen(e)
-		if !known || n.At.Sub(at) > longestBetweenTries || madeSince(s, n, e) {
+		if !known || n.At.Sub(at) > maxCreateBackoff || createdPodSince(s, n, e) {
 			continue
 		}
-		add(lifecycle.Refusal{Of: topOf(all, workload.Ref{Kind: kind, Namespace: e.InvolvedObject.Namespace, Name: e.InvolvedObject.Name}), Says: e.Message, At: at,
+		add(lifecycle.Refusal{Of: topLevelOwner(all, workload.Ref{Kind: kind, Namespace: e.InvolvedObject.Namespace, Name: e.InvolvedObject.Name}), Says: e.Message, At: at,
 			Because: []report.Evidence{facts.EventEvidence(e, "the controller's last attempt")}})
 	}
 	for _, k := range []workload.Kind{workload.Deployment, workload.ReplicaSet} {
 		for i := range all[k.Kind] {
 			o := &all[k.Kind][i]
-			if says := o.Refused(); says != "" {
+			if message := o.Refused(); message != "" {
 				of := workload.Ref{Kind: k, Namespace: o.Namespace, Name: o.Name}
-				add(lifecycle.Refusal{Of: topOf(all, of), Says: says, Because: []report.Evidence{{Source: "api:" + k.Resource + "/" + o.Namespace + "/" + o.Name, Field: "status.conditions[ReplicaFailure]", Value: says}}})
+				add(lifecycle.Refusal{Of: topLevelOwner(all, of), Says: message, Because: []report.Evidence{{Source: "api:" + k.Resource + "/" + o.Namespace + "/" + o.Name, Field: "status.conditions[ReplicaFailure]", Value: message}}})
 			}
 		}
 	}
@@ -124,37 +127,42 @@ func refusals(s *snapshot.Snapshot, n *facts.Node) []lifecycle.Refusal {
 			out[i].Has, _ = object.Count()
 		}
 	}
-	return slices.DeleteFunc(out, func(r lifecycle.Refusal) bool { return r.Wants > 0 && r.Has >= r.Wants }) // it got them meanwhile
+	return slices.DeleteFunc(out, func(r lifecycle.Refusal) bool { return r.Wants > 0 && r.Has >= r.Wants }) // it has all its replicas by now
 }
 
-// madeSince says whether a controller has made a pod after an event.
-func madeSince(s *snapshot.Snapshot, n *facts.Node, e corev1.Event) bool {
+// createdPodSince reports whether a controller has created a pod after an event about it.
+func createdPodSince(s *snapshot.Snapshot, n *facts.Node, e corev1.Event) bool {
 	at, of := facts.LastSeen(e), e.InvolvedObject
 	if len(n.EventsOf(func(o *corev1.Event) bool {
-		return o.InvolvedObject.Kind == of.Kind && o.InvolvedObject.Namespace == of.Namespace && o.InvolvedObject.Name == of.Name && facts.LastSeen(*o).After(at)
+		sameObject := o.InvolvedObject.Kind == of.Kind && o.InvolvedObject.Namespace == of.Namespace && o.InvolvedObject.Name == of.Name
+		return sameObject && facts.LastSeen(*o).After(at)
 	}, "SuccessfulCreate")) > 0 {
 		return true
 	}
 	pods, _ := s.Pods()
 	return slices.ContainsFunc(pods, func(p corev1.Pod) bool {
 		by := metav1.GetControllerOfNoCopy(&p)
-		return by != nil && by.Kind == of.Kind && by.Name == of.Name && p.Namespace == of.Namespace && p.CreationTimestamp.After(at)
+		controlled := by != nil && by.Kind == of.Kind && by.Name == of.Name
+		return controlled && p.Namespace == of.Namespace && p.CreationTimestamp.After(at)
 	})
 }
 
-// topOf is the Deployment of a ReplicaSet, or the workload itself.
-func topOf(all map[string][]workload.Object, of workload.Ref) workload.Ref {
+// topLevelOwner is the Deployment of a ReplicaSet, or the workload itself.
+func topLevelOwner(all map[string][]workload.Object, of workload.Ref) workload.Ref {
 	if of.Kind.Kind != workload.ReplicaSet.Kind {
 		return of
 	}
 	for i := range all[of.Kind.Kind] {
 		o := &all[of.Kind.Kind][i]
-		if by := metav1.GetControllerOfNoCopy(o); by != nil && o.Name == of.Name && o.Namespace == of.Namespace && by.Kind == workload.Deployment.Kind {
+		if o.Name != of.Name || o.Namespace != of.Namespace {
+			continue
+		}
+		if by := metav1.GetControllerOfNoCopy(o); by != nil && by.Kind == workload.Deployment.Kind {
 			of.Kind, of.Name = workload.Deployment, by.Name
 			return of
 		}
 	}
-	for i := range all[workload.Deployment.Kind] { // without the ReplicaSet: it is called by the Deployment and a hash
+	for i := range all[workload.Deployment.Kind] { // the ReplicaSet was not read, but its name is the Deployment's plus a hash
 		o := &all[workload.Deployment.Kind][i]
 		if hash, ok := strings.CutPrefix(of.Name, o.Name+"-"); ok && o.Namespace == of.Namespace && !strings.Contains(hash, "-") {
 			of.Kind, of.Name = workload.Deployment, o.Name

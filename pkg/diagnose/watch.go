@@ -182,7 +182,7 @@ func (w *Watch) deciding(s *snapshot.Snapshot, v *watch.Verdict) (*facts.Pod, ch
 	}
 	var refused []report.Finding
 	n := facts.NewNode(s, "", time.Time{})
-	for _, r := range refusalsOf(s, n, workload.Selection{Workloads: []workload.Ref{w.log.Ref}}) {
+	for _, r := range rejectionsOf(s, n, workload.Selection{Workloads: []workload.Ref{w.log.Ref}}) {
 		refused = append(refused, lifecycle.NotCreated(n, r))
 	}
 	return nil, questionOf(s, refused)

@@ -35,12 +35,12 @@ func HelpFor(code report.Code, gaps []report.Gap) string {
 	if best.gaps == 0 {
 		return ""
 	}
-	const mostNames = 3
+	const maxNames = 3
 	names := best.needed
 	if len(names) == 0 {
 		names = best.others
 	}
-	return strings.Join(names[:min(len(names), mostNames)], ", ") + ": " + best.how
+	return strings.Join(names[:min(len(names), maxNames)], ", ") + ": " + best.how
 }
 
 // measured lists the sources whose lack leaves a subject unchecked. It gives a fix to the cgroup files that nobody asked for,
@@ -85,7 +85,7 @@ func bestSupply(gaps []report.Gap, needed []report.GapSource, noDebugPod bool) *
 	best := &supply{}
 	for _, g := range gaps {
 		partOfMissingTree := noDebugPod && g.Source == report.SourceCgroupFile
-		if g.Fix == "" && g.Failure != report.FailureTimeout || !slices.Contains(fixable, g.Failure) || partOfMissingTree {
+		if !canBeClosed(g) || partOfMissingTree {
 			continue
 		}
 		if noDebugPod && g.Access == report.AccessPrivileged {
@@ -131,7 +131,7 @@ func howToSupply(g report.Gap) string {
 		return ""
 	case g.Failure == report.FailureTimeout && g.Detail == "":
 		return "the request timed out"
-	case g.Access == report.AccessPrivileged && g.Failure != report.FailureTimeout && (g.Failure != report.FailureUnreadable || g.Detail == ""):
+	case needsPrivileged(g):
 		return "needs --privileged"
 	case g.Detail != "":
 		return g.Detail
@@ -143,4 +143,15 @@ func howToSupply(g report.Gap) string {
 		return "needs the list permission"
 	}
 	return "not collected"
+}
+
+// canBeClosed reports whether more access or another attempt would supply what a gap lacks.
+func canBeClosed(g report.Gap) bool {
+	return (g.Fix != "" || g.Failure == report.FailureTimeout) && slices.Contains(fixable, g.Failure)
+}
+
+// needsPrivileged is false if a timeout or a read error explains the gap.
+func needsPrivileged(g report.Gap) bool {
+	hasReadError := g.Failure == report.FailureUnreadable && g.Detail != ""
+	return g.Access == report.AccessPrivileged && g.Failure != report.FailureTimeout && !hasReadError
 }

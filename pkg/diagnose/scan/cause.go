@@ -1,4 +1,4 @@
-// Package scan makes one ranked table of what reports of single pods, nodes and NodePools say: a row for each cause and whom it hurts.
+// Package scan ranks the reports of pods, nodes and NodePools in one table, with a row for each cause and what it affects.
 package scan
 
 import (
@@ -14,12 +14,12 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// Judged is the report of a subject, and the pods that it speaks for.
+// Judged is the report of a subject, and the pods that it stands for.
 type Judged struct {
 	Report report.Report
 	// Of is the workload of a pod; its zero value is for nodes and NodePools.
 	Of report.Subject
-	// Pods are as many as look the same, itself included, Down those of them that do not serve.
+	// Pods counts the pods with the same status, this one included. Down counts those of them that are not ready.
 	Pods, Down int
 	// Nodes are how many they are on.
 	Nodes       int
@@ -28,17 +28,16 @@ type Judged struct {
 	// Workloads and Owners are those of the pods where they are several.
 	Workloads []report.Subject
 	Owners    []string
-	// Begins says that the pod may well become ready by itself.
+	// Begins is set if the pod is starting, and may become ready by itself.
 	Begins bool
-	// Pool is that of the node, as far as its labels tell.
+	// Pool is the node's NodePool or node group, from its labels.
 	Pool string
 }
 
-// unexplained is how long a pod that is not ready may take until it is a row without a known cause: after it the Deployment
-// controller too gives up hope (progressDeadlineSeconds).
-const unexplained = 10 * time.Minute
+// maxUnreadyTime is how long a pod may be unready before it gets a row without a known cause: the default progressDeadlineSeconds.
+const maxUnreadyTime = 10 * time.Minute
 
-// row is a row in the making, with its finding.
+// row is a row that is being built, with its finding.
 type row struct {
 	report.ScanRow
 	finding report.Finding
@@ -46,12 +45,12 @@ type row struct {
 	nodes   map[string]bool
 }
 
-// causes are the rows of one report: each distinct warning, and for a pod that has been down for long the lack of one.
+// causes returns the rows of one report: one for each distinct warning, or one for a pod that has long been unready without any.
 func (j *Judged) causes(at time.Time) []*row {
 	var out []*row
 	findings, lead := j.Report.Findings, j.Report.LeadIndex()
 	for i, f := range findings {
-		if f.Severity == report.Info || i != lead && (f.Repeats || f.Consequence || covered(findings, i, lead)) {
+		if f.Severity == report.Info || (i != lead && redundant(findings, i, lead)) {
 			continue
 		}
 		d := check.DraftOf(findings, i)
@@ -68,8 +67,7 @@ func (j *Judged) causes(at time.Time) []*row {
 		}
 		answer.More = 0
 		r := j.row(f, &answer)
-		// A pod that was replaced as intended, or whose last failure is long ago, needs no action now.
-		if f.Past || j.Pods > 0 && j.Down == 0 && (f.Code == report.PodDisrupted || ended(f) && !r.Last.IsZero() && at.Sub(r.Last.Time) > over) {
+		if f.Past || j.recovered(f, r.Last.Time, at) {
 			r.Over = true
 			if j.Pods > 0 {
 				r.Severity, r.finding.Severity = report.Info, report.Info
@@ -77,11 +75,12 @@ func (j *Judged) causes(at time.Time) []*row {
 		}
 		out = append(out, r)
 	}
-	if len(out) > 0 || j.Down == 0 || j.Begins || j.Report.Answer == nil || len(findings) == 0 {
+	unready, answered := j.Down > 0 && !j.Begins, j.Report.Answer != nil && len(findings) > 0
+	if len(out) > 0 || !unready || !answered {
 		return out
 	}
 	f := findings[lead]
-	if f.Code != report.CrashLoopBackOff && (j.Since.IsZero() || at.Sub(j.Since) < unexplained) {
+	if f.Code != report.CrashLoopBackOff && (j.Since.IsZero() || at.Sub(j.Since) < maxUnreadyTime) {
 		return nil // it may only be starting
 	}
 	f.ShortFix = cmp.Or(shortFix(f), "check the container's log")
@@ -94,6 +93,20 @@ func (j *Judged) causes(at time.Time) []*row {
 		answer = *check.NewAnswer(d)
 	}
 	return []*row{j.row(f, &answer)}
+}
+
+// redundant reports whether another row of the report stands for findings[i].
+func redundant(findings []report.Finding, i, lead int) bool {
+	return findings[i].Repeats || findings[i].Consequence || covered(findings, i, lead)
+}
+
+// recovered reports whether all pods are ready, and were either replaced as intended or last failed long ago.
+func (j *Judged) recovered(f report.Finding, lastFailure, at time.Time) bool {
+	if j.Pods <= 0 || j.Down != 0 {
+		return false
+	}
+	longAgo := isEvent(f) && !lastFailure.IsZero() && at.Sub(lastFailure) > over
+	return f.Code == report.PodDisrupted || longAgo
 }
 
 // mayLeaveBlockers reports whether a node is still blocked after a fix, or the scan had too many fixes to find out.
@@ -114,13 +127,13 @@ func shortFix(f report.Finding) string {
 	return cmp.Or(f.ShortFix, f.Code.Fix())
 }
 
-// ended reports whether a finding is about an event. One about a measured or configured state holds however old the
+// isEvent reports whether a finding is about an event. One about a measured or configured state holds however old the
 // pod's last restart is.
-func ended(f report.Finding) bool {
+func isEvent(f report.Finding) bool {
 	return !f.Code.Has(report.Standing) && f.Code.Group() != report.GroupCPU && f.Code.Group() != report.GroupPlacement
 }
 
-// OfNode says that a report blames the node, or knows nothing of a pod whose node is not ready.
+// OfNode reports whether a pod's problem follows from its node not being ready, or the pod shows no problem of its own.
 func OfNode(r report.Report) bool {
 	if len(r.Findings) == 0 {
 		return false
@@ -139,7 +152,9 @@ func covered(findings []report.Finding, i, lead int) bool {
 		if f.Code == report.AdmissionLoop {
 			return e.Severity != report.Info && e.Code.Group() == report.GroupAdmission && e.Code != f.Code
 		}
-		return e.Severity != report.Info && !e.Repeats && !e.Consequence && a == b && e.Happened() == f.Happened() && f.Code.Group() != report.GroupShrinking
+		hasRow := e.Severity != report.Info && !e.Repeats && !e.Consequence
+		sameEvent := a == b && e.Happened() == f.Happened()
+		return hasRow && sameEvent && f.Code.Group() != report.GroupShrinking
 	}
 	return covers(findings[lead]) || slices.ContainsFunc(findings[:i], covers)
 }

@@ -10,17 +10,17 @@ import (
 // Filter keeps some rows of a scan. What is not set keeps all.
 type Filter struct {
 	Codes    []report.Code
-	Severity report.Severity // or graver
+	Severity report.Severity // or more severe
 	Owner    string
 	Names    []Name
 }
 
-// Name is that of a subject or of a workload that a row hurts, of any kind where that is "".
+// Name selects a subject or an affected workload. An empty Kind matches any.
 type Name struct{ Kind, Name string }
 
-// Keep leaves out of a scan's report the rows that a filter does not want.
+// Keep removes the rows that do not match a filter from a scan's report.
 func Keep(r *report.Report, f Filter) {
-	if len(f.Codes) == 0 && f.Severity == "" && f.Owner == "" && len(f.Names) == 0 {
+	if f.empty() {
 		return
 	}
 	var rows []report.ScanRow
@@ -53,11 +53,23 @@ func sum(counts map[report.Subject]int) int {
 }
 
 func (f *Filter) keeps(row *report.ScanRow) bool {
-	return (len(f.Codes) == 0 || slices.Contains(f.Codes, row.Code)) && (f.Severity == "" || row.Severity.Rank() <= f.Severity.Rank()) &&
-		(f.Owner == "" || f.Owner == row.Owner || slices.Contains(row.Owners, f.Owner)) && (len(f.Names) == 0 || slices.ContainsFunc(f.Names, func(n Name) bool {
-		return n.is(row.Subject) || slices.ContainsFunc(row.Workloads, n.is) ||
-			slices.ContainsFunc(row.Examples, func(m report.Metadata) bool { return n.is(report.Subject{Kind: "Pod", Name: m.Name}) })
-	}))
+	switch {
+	case len(f.Codes) > 0 && !slices.Contains(f.Codes, row.Code),
+		f.Severity != "" && row.Severity.Rank() > f.Severity.Rank(),
+		f.Owner != "" && f.Owner != row.Owner && !slices.Contains(row.Owners, f.Owner):
+		return false
+	}
+	return len(f.Names) == 0 || slices.ContainsFunc(f.Names, func(n Name) bool { return n.in(row) })
+}
+
+func (f *Filter) empty() bool {
+	return len(f.Codes)+len(f.Names) == 0 && f.Severity == "" && f.Owner == ""
+}
+
+// in reports whether the name is that of a row's subject, or of one of its workloads or example pods.
+func (n Name) in(row *report.ScanRow) bool {
+	isExample := func(m report.Metadata) bool { return n.is(report.Subject{Kind: "Pod", Name: m.Name}) }
+	return n.is(row.Subject) || slices.ContainsFunc(row.Workloads, n.is) || slices.ContainsFunc(row.Examples, isExample)
 }
 
 func (n Name) is(s report.Subject) bool {

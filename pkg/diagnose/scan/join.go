@@ -13,9 +13,9 @@ func (r *row) cause(scopes ...string) string {
 	return strings.Join(append(scopes, string(r.Code), string(r.finding.Reason), r.finding.Key, strconv.FormatBool(r.Over)), "\x00")
 }
 
-// join makes one row of those that are one cause.
+// join merges the rows that have the same cause.
 func join(rows []*row) []*row {
-	rows = joinBy(rows, func(r *row) (string, report.Subject, bool) { // pods of one workload that look unlike, nodes of one pool
+	rows = joinBy(rows, func(r *row) (string, report.Subject, bool) { // pods of one workload with different statuses, and nodes of one pool
 		switch {
 		case r.Subject.Kind != "Node":
 			return r.cause(r.finding.Subject.Container, r.Subject.Kind, r.Subject.Namespace, r.Subject.Name), report.Subject{}, true
@@ -50,7 +50,7 @@ func join(rows []*row) []*row {
 	})
 }
 
-// joinBy joins the rows of one key, with the subject that they have in common; without one that of the worst stays.
+// joinBy merges the rows with the same key. They get the subject that key returns, or keep the worst row's if that is empty.
 func joinBy(rows []*row, key func(*row) (string, report.Subject, bool)) []*row {
 	first := map[string]*row{}
 	var out []*row
@@ -64,7 +64,7 @@ func joinBy(rows []*row, key func(*row) (string, report.Subject, bool)) []*row {
 			first[k] = r
 			out = append(out, r)
 		default:
-			into.take(r)
+			into.merge(r)
 			if common != (report.Subject{}) {
 				into.Subject = common
 			}
@@ -73,11 +73,11 @@ func joinBy(rows []*row, key func(*row) (string, report.Subject, bool)) []*row {
 	return out
 }
 
-// mostExamples is how many pods or nodes a row names.
-const mostExamples = 5
+// maxExamples is how many pods or nodes a row names.
+const maxExamples = 5
 
-// take adds another row of the same cause. The finding stays that of the one that looks worse.
-func (r *row) take(o *row) {
+// merge adds another row of the same cause. The finding stays that of the one that looks worse.
+func (r *row) merge(o *row) {
 	if compare(o, r) < 0 {
 		r.finding, r.Answer, r.Severity, r.Subject, r.Fix = o.finding, o.Answer, o.Severity, o.Subject, o.Fix
 		r.Examples, o.Examples = o.Examples, r.Examples
@@ -86,7 +86,7 @@ func (r *row) take(o *row) {
 	for node := range o.nodes {
 		r.nodes[node] = true
 	}
-	if r.Since.IsZero() || !o.Since.IsZero() && o.Since.Before(&r.Since) {
+	if r.Since.IsZero() || (!o.Since.IsZero() && o.Since.Before(&r.Since)) {
 		r.Since = o.Since
 	}
 	if r.Last.Before(&o.Last) {
@@ -104,7 +104,7 @@ func (r *row) take(o *row) {
 	}
 	r.Nodes = max(r.Nodes, o.Nodes)
 	r.Examples = append(r.Examples, o.Examples...)
-	r.Examples = r.Examples[:min(len(r.Examples), mostExamples)]
+	r.Examples = r.Examples[:min(len(r.Examples), maxExamples)]
 	if r.pool != o.pool {
 		r.pool = ""
 	}

@@ -24,15 +24,15 @@ func (n *tableNode) containersOnly() bool {
 
 // completeFromKubelet fills what a container cannot see of itself: rates, and the figures of its pod.
 func (n *topNode) completeFromKubelet(r *report.TopPod, c *tablePod) {
-	var told report.TopPod
-	n.use.fill(&told, c, r.Container)
+	var fromKubelet report.TopPod
+	n.use.fill(&fromKubelet, c, r.Container)
 	if r.CPU.Used == nil {
-		r.CPU.Used, r.CPU.Over = told.CPU.Used, told.CPU.Over
+		r.CPU.Used, r.CPU.Over = fromKubelet.CPU.Used, fromKubelet.CPU.Over
 	}
-	r.CPU.Waiting, r.CPU.Throttled = cmp.Or(r.CPU.Waiting, told.CPU.Waiting), cmp.Or(r.CPU.Throttled, told.CPU.Throttled)
+	r.CPU.Waiting, r.CPU.Throttled = cmp.Or(r.CPU.Waiting, fromKubelet.CPU.Waiting), cmp.Or(r.CPU.Throttled, fromKubelet.CPU.Throttled)
 	if r.Memory.Current == nil {
-		told.Memory.NonReclaimable = cmp.Or(r.Memory.NonReclaimable, told.Memory.NonReclaimable)
-		r.Memory = told.Memory
+		fromKubelet.Memory.NonReclaimable = cmp.Or(r.Memory.NonReclaimable, fromKubelet.Memory.NonReclaimable)
+		r.Memory = fromKubelet.Memory
 	}
 	if r.Memory.Current != nil || r.Container != "" {
 		return
@@ -68,7 +68,8 @@ func readMetricsAPI(s *snapshot.Snapshot, resource string, gaps *gap.Log) metric
 
 // fill sets the CPU and memory of a row that has no other source.
 func (m metricsAPI) fill(r *report.TopPod, pod *corev1.Pod) {
-	if r.CPU.Used != nil && r.Memory.Current != nil || pod.Status.Phase != corev1.PodRunning {
+	complete := r.CPU.Used != nil && r.Memory.Current != nil
+	if complete || pod.Status.Phase != corev1.PodRunning {
 		return
 	}
 	usage := m()[kubeletstats.Cgroup{Namespace: r.Namespace, Pod: r.Name, Container: r.Container}]
@@ -131,7 +132,11 @@ func memoryLimit(pod *corev1.Pod, container string) uint64 {
 	statuses := slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses)
 	for i, k := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
 		sidecar := k.RestartPolicy != nil && *k.RestartPolicy == corev1.ContainerRestartPolicyAlways
-		if container != "" && k.Name != container || container == "" && i < len(pod.Spec.InitContainers) && !sidecar {
+		counts := k.Name == container
+		if container == "" {
+			counts = sidecar || i >= len(pod.Spec.InitContainers)
+		}
+		if !counts {
 			continue
 		}
 		limits := k.Resources.Limits

@@ -27,35 +27,33 @@ func (c *tablePod) topCPU(l *cputime.Level) report.TopCPU {
 	return out
 }
 
-// topThrottled is that of the container that a quota cuts short most, or where no
-// container's cgroup stands of the pod's.
+// topThrottled is the throttling of the most throttled container, or of the pod if no container's cgroup exists.
 func (c *tablePod) topThrottled() *report.TopThrottled {
-	stand := cputime.Containers(c.Pod)
-	if len(stand) == 0 {
+	containers := cputime.Containers(c.Pod)
+	if len(containers) == 0 {
 		return c.throttledMost(cputime.Container{Levels: cputime.Shared(c.Pod)})
 	}
 	var worst *report.TopThrottled
 	atLeast := false
-	for _, k := range stand {
+	for _, k := range containers {
 		t := c.throttledMost(k)
 		if t == nil {
 			atLeast = true
 			continue
 		}
 		atLeast = atLeast || t.AtLeast
-		if worst == nil || t.Share != nil && (worst.Share == nil || *t.Share > *worst.Share) {
+		if worst == nil || higher(t.Share, worst.Share) {
 			worst = t
 		}
 	}
-	if worst == nil || worst.Unlimited && atLeast {
+	if worst == nil || (worst.Unlimited && atLeast) {
 		return nil
 	}
 	worst.AtLeast = atLeast
 	return worst
 }
 
-// throttledMost is the level on a container's way to the root whose quota cuts
-// it short in the largest share of the periods. Nil where that is not known.
+// throttledMost is the cgroup, from a container up to the root, that is throttled in the largest share of periods. It is nil if unknown.
 func (c *tablePod) throttledMost(k cputime.Container) *report.TopThrottled {
 	out := report.TopThrottled{}
 	for i, l := range k.Levels {
@@ -65,7 +63,7 @@ func (c *tablePod) throttledMost(k cputime.Container) *report.TopThrottled {
 			out.AtLeast = out.AtLeast || own
 			continue
 		}
-		if l.Group.Path == "/" || l.MaxErr == nil && l.Max.Max {
+		if unlimited := l.MaxErr == nil && l.Max.Max; unlimited || l.Group.Path == "/" {
 			continue
 		}
 		m := l.Measure()
@@ -121,8 +119,7 @@ func usedOf(g memcg.Group) report.TopMemory {
 	return out
 }
 
-// topMemory is the use of own, and of the groups what is fullest of what reclaim
-// cannot free.
+// topMemory has the usage of own, and the highest share of unreclaimable memory among groups.
 func (c *tablePod) topMemory(own memcg.Group, groups []memcg.Group) report.TopMemory {
 	out := usedOf(own)
 	for _, m := range groups {
@@ -170,8 +167,7 @@ func (c *tablePod) topNonReclaimable(own memcg.Group, groups []memcg.Group) *rep
 	return &out
 }
 
-// repeatedBySlice is the container whose own memory limit the pod's cgroup
-// repeats.
+// repeatedBySlice names the container whose memory limit equals that of the pod's cgroup.
 func (c *tablePod) repeatedBySlice() (string, bool) {
 	for _, k := range c.Containers() {
 		if memcg.SliceRepeatsLimit(c.Pod, k) {
@@ -181,11 +177,11 @@ func (c *tablePod) repeatedBySlice() (string, bool) {
 	return "", false
 }
 
-// topCPUs are the CPUs that the checkpoint books for containers; the others
-// share. Nil where it is not known whether they own any.
+// topCPUs are the containers' exclusive CPUs in the checkpoint, and whether any uses the shared pool. It is nil if unknown.
 func (c *tablePod) topCPUs(containers []facts.Container) *report.TopCPUSet {
 	static, known := c.StaticCPU()
-	if _, readable := c.CPUCheckpoint(); !known || static && !readable || c.Ended() {
+	_, readable := c.CPUCheckpoint()
+	if lacksCheckpoint := static && !readable; !known || lacksCheckpoint || c.Ended() {
 		return nil
 	}
 	out := report.TopCPUSet{}
@@ -202,4 +198,9 @@ func (c *tablePod) topCPUs(containers []facts.Container) *report.TopCPUSet {
 	}
 	out.Exclusive = all.String()
 	return &out
+}
+
+// higher reports whether a share is known, and above another or in place of an unknown one.
+func higher(share, other *float64) bool {
+	return share != nil && (other == nil || *share > *other)
 }

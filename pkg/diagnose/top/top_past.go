@@ -11,15 +11,15 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// PastPods compares the pods of a time that is over, or their containers, by what was stored of them. Names that nothing is stored of are an
-// error beside the others' rows.
+// PastPods is the table of pods or containers for a past window, from Prometheus totals. It returns an error for names without data,
+// together with the rows of the others.
 func PastPods(totals prometheus.Totals, window prometheus.Window, o Options) (report.Top, error) {
 	top := report.Top{APIVersion: report.APIVersion, Kind: report.TopReport, ObservedAt: metav1.NewTime(window.Until), Since: metav1.NewTime(window.From), Pods: []report.TopPod{}}
 	wanted := newWantedNames(o.Names)
 	rows := map[string]*report.TopPod{}
 	var known, order []string
 	all := totals.Sorted()
-	// Without a limit there is no counter of periods, and no limit is told: that is so only where others have them.
+	// A container without a limit has no such series. Their absence means "unlimited" only if other containers have them.
 	quotas := slices.ContainsFunc(all, func(t prometheus.Total) bool { return t.Periods > 0 })
 	limits := slices.ContainsFunc(all, func(t prometheus.Total) bool { return t.Limit > 0 })
 	for _, t := range all {
@@ -47,7 +47,7 @@ func PastPods(totals prometheus.Totals, window prometheus.Window, o Options) (re
 			order = append(order, name)
 			continue
 		}
-		worse(rows[name], row)
+		addContainer(rows[name], row)
 	}
 	for _, name := range order {
 		top.Pods = append(top.Pods, *rows[name])
@@ -99,8 +99,8 @@ func bytes(v float64) (uint64, bool) {
 	return uint64(v), true
 }
 
-// worse keeps in a pod's row what is worst of its containers; what they did is summed up.
-func worse(row *report.TopPod, of report.TopPod) {
+// addContainer adds a container to its pod's row: counts and usage are summed, and the highest shares are kept.
+func addContainer(row *report.TopPod, of report.TopPod) {
 	add := func(to **uint64, more *uint64) {
 		if *to == nil || more == nil {
 			*to = orOther(*to, more)
@@ -118,13 +118,14 @@ func worse(row *report.TopPod, of report.TopPod) {
 	} else if row.CPU.Used == nil {
 		row.CPU.Used, row.CPU.Over = of.CPU.Used, of.CPU.Over
 	}
-	if t := of.CPU.Throttled; t != nil && (row.CPU.Throttled == nil || row.CPU.Throttled.Share == nil || t.Share != nil && *t.Share > *row.CPU.Throttled.Share) {
+	unmeasured := row.CPU.Throttled == nil || row.CPU.Throttled.Share == nil
+	if t := of.CPU.Throttled; t != nil && (unmeasured || higher(t.Share, row.CPU.Throttled.Share)) {
 		row.CPU.Throttled = t
 	}
 	if w := of.CPU.Waiting; w != nil && (row.CPU.Waiting == nil || w.Share > row.CPU.Waiting.Share) {
 		row.CPU.Waiting = w
 	}
-	if of.Memory.Share != nil && (row.Memory.Share == nil || *of.Memory.Share > *row.Memory.Share) {
+	if higher(of.Memory.Share, row.Memory.Share) {
 		row.Memory.Max, row.Memory.Share = of.Memory.Max, of.Memory.Share
 	}
 }

@@ -115,8 +115,9 @@ func (m Measurement) Throttles() bool {
 
 // Significant reports whether throttling matters: it is frequent, or its stalls are longer than a few milliseconds.
 func Significant(t cgroup.Throttle) bool {
-	const longStall = 5000 // µs
-	return t.Ratio >= ThrottledShare && (t.Ratio >= FrequentShare || t.ThrottledUsec == 0 || t.MeanStallUsec >= longStall)
+	const longStall = 5000                                               // µs
+	mayStallLong := t.ThrottledUsec == 0 || t.MeanStallUsec >= longStall // 0 if the source lacks the time
+	return t.Ratio >= ThrottledShare && (t.Ratio >= FrequentShare || mayStallLong)
 }
 
 // Intermittent reports that the container was idle for most of the window. The kernel counts only the periods in which it runs, so
@@ -128,12 +129,12 @@ func (m Measurement) Intermittent() bool {
 // AtLimit reports whether usage reaches the quota in the periods in which the container ran.
 func (m Measurement) AtLimit() bool { return m.HasUsage && m.UsedOfQuota >= ReachesQuota }
 
-// Steady tells steady demand from bursts.
+// Steady reports whether demand is continuous and not bursty.
 func (m Measurement) Steady() bool {
 	return !m.Intermittent() && (m.AtLimit() || m.Ratio >= ReachesQuota)
 }
 
-// Reason tells whether the limit slows a program enough to fail its probes. It is empty without counters.
+// Reason classifies whether the limit slows a program enough to fail its probes. It is empty without counters.
 func (m Measurement) Reason() report.Reason {
 	switch {
 	case m.Window == RecentUsage:
@@ -191,7 +192,8 @@ func (m Measurement) Arithmetic() string {
 // For makes a container the subject. Totals count only the periods in which it ran, so they get its uptime as wall time.
 func (m Measurement) For(c *facts.Pod, k Container) Measurement {
 	m.Container = k
-	if m.Window != Lifetime || !m.HasUsage || !k.Running() || k.Status.State.Running.StartedAt.IsZero() {
+	hasUptime := k.Running() && !k.Status.State.Running.StartedAt.IsZero()
+	if m.Window != Lifetime || !m.HasUsage || !hasUptime {
 		return m
 	}
 	uptime := c.Snap.Manifest().CapturedAt.Sub(k.Status.State.Running.StartedAt.Time).Microseconds()

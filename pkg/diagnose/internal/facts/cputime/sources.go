@@ -72,7 +72,8 @@ func fromTotals(c *facts.Pod, k facts.Container) (Measurement, bool) {
 
 // fromEarlierRuns reads the pod's cgroup, which outlives the cgroup of its only container and has the same quota.
 func fromEarlierRuns(c *facts.Pod, k facts.Container) (Measurement, bool) {
-	if c.GroupsErr != nil || c.Ended() || len(c.Containers()) != 1 || k.Running() || k.End() == nil {
+	betweenRuns := !c.Ended() && !k.Running() && k.End() != nil
+	if c.GroupsErr != nil || len(c.Containers()) != 1 || !betweenRuns {
 		return Measurement{}, false
 	}
 	m := Shared(c)[0].Totals()
@@ -82,13 +83,14 @@ func fromEarlierRuns(c *facts.Pod, k facts.Container) (Measurement, bool) {
 
 // fromUsage compares the kubelet's or the Metrics API's recent average with limits.cpu.
 func fromUsage(c *facts.Pod, k facts.Container) (Measurement, bool) {
-	if c.ConfigErr == nil && !c.Config.CPUCFSQuota {
+	if QuotaDisabled(c) {
 		return Measurement{}, false
 	}
 	used, e, known := inuse.CPUOf(c, k)
 	limit := k.Resources.Limits.Cpu()
 	whole, _ := alloc.GuaranteedCPUs(c.Object, k.Name, c.Rules)
-	if static, _ := c.StaticCPU(); !known || limit.Sign() <= 0 || static && whole > 0 {
+	static, _ := c.StaticCPU()
+	if exclusive := static && whole > 0; !known || limit.Sign() <= 0 || exclusive {
 		return Measurement{}, false
 	}
 	m := FromCounters(RecentUsage, cgroup.CPUCounters{HasUsage: true}, 0, QuotaFor(c, limit.AsApproximateFloat64()),
@@ -96,6 +98,9 @@ func fromUsage(c *facts.Pod, k facts.Container) (Measurement, bool) {
 	m.UsedCPUs, m.UsedOfQuota = used, used/limit.AsApproximateFloat64()
 	return m, true
 }
+
+// QuotaDisabled reports whether the kubelet is known not to enforce CPU limits.
+func QuotaDisabled(c *facts.Pod) bool { return c.ConfigErr == nil && !c.Config.CPUCFSQuota }
 
 // FromKubelet measures the time between two readings of the kubelet's counters, or else takes the totals of the last.
 func FromKubelet(p kubeletstats.Pair) Measurement {
@@ -116,14 +121,14 @@ func FromKubelet(p kubeletstats.Pair) Measurement {
 
 // UsableCPUs counts the CPUs that a container, or for "" the pod, may run on. It is 0 if unknown.
 func UsableCPUs(c *facts.Pod, container string) int {
-	most := 0
+	largest := 0
 	for _, k := range Containers(c) {
 		if set, err := k.Own().Group.CPUSetCPUsEffective(); err == nil && (container == "" || k.Name == container) {
-			most = max(most, set.Size())
+			largest = max(largest, set.Size())
 		}
 	}
-	if most == 0 && c.Node.Object != nil {
+	if largest == 0 && c.Node.Object != nil {
 		return int(min(max(c.Node.Object.Status.Capacity.Cpu().Value(), 0), 1<<16))
 	}
-	return most
+	return largest
 }

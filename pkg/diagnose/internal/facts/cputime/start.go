@@ -34,7 +34,9 @@ func BusyOf(c *facts.Pod, k facts.Container) (Busy, bool) {
 		if own.Name != k.Name || l.RateErr != nil {
 			continue
 		}
-		if m := l.Measure(); m.Sampled() && m.Conclusive() && m.Reason() == check.ReasonSustainedThrottling && !m.Intermittent() {
+		m := l.Measure()
+		sustained := m.Reason() == check.ReasonSustainedThrottling && !m.Intermittent()
+		if m.Sampled() && m.Conclusive() && sustained {
 			return Busy{"is throttled in " + check.Percent(l.Rate.Ratio) + " of CFS periods", l.Evidence()}, true
 		}
 		waited, _ := c.GrowthOf(l.Group, facts.PressureSome)

@@ -12,8 +12,8 @@ const RequestDiffersFromUsage report.Reason = "RequestDiffersFromUsage"
 // SettleFigure names the figure with that request.
 const SettleFigure = "cpu"
 
-// HeldByQuota says whether the level has cut any period short; [Measurement.Throttles] says
-// whether enough of them to matter. known is false where its counters do not tell.
+// HeldByQuota reports whether the cgroup was throttled at all; [Measurement.Throttles] decides whether that matters.
+// known is false if it has no counters, or too few periods.
 func (l *Level) HeldByQuota() (held, known bool) {
 	t, _ := l.RateOrLifetime()
 	switch {
@@ -27,23 +27,22 @@ func (l *Level) HeldByQuota() (held, known bool) {
 	return t.Ratio >= ThrottledShare, true
 }
 
-// QuotaWait bounds the share of the time in which a thread waited for a quota, on kernels without cpu.stat.local: no wait is
-// longer than the period that was cut short.
+// QuotaWait is an upper bound of the share of time in which a thread was throttled, for kernels without cpu.stat.local.
+// A thread waits for at most each throttled period.
 func (k *Container) QuotaWait() float64 {
 	sum := 0.0
 	for _, l := range k.Levels {
 		t, sampled := l.RateOrLifetime()
 		if t.Throttled > 0 && !sampled {
-			return 1 // all periods of its life that were cut short may have been the last ones
+			return 1 // without a sample, all throttled periods may be recent
 		}
 		sum += t.Ratio
 	}
 	return sum
 }
 
-// HeldBack says whether the container had something to run that an ancestor's
-// quota kept waiting: cpu.stat.local counts that (6.12 has it, 6.1 does not), PSI
-// counts waiting of any cause.
+// HeldBack reports whether a parent cgroup's quota throttled the container. cpu.stat.local counts that (Linux 6.12 has it,
+// 6.1 does not); PSI counts waiting for any reason.
 func HeldBack(c *facts.Pod, k Container) (facts.Answer, []report.Evidence) {
 	if local, ok := c.GrowthOf(k.Own().Group, facts.LocalThrottled); ok {
 		if local.Share() >= ThrottledShare {
@@ -63,16 +62,15 @@ func HeldBack(c *facts.Pod, k Container) (facts.Answer, []report.Evidence) {
 	return facts.Unknown, nil
 }
 
-// OneConstraint says whether the pod's slice only repeats the container's own
-// quota: the same value, and no other container of the pod that could use it.
-// The two then are one limit with two meters.
+// OneConstraint reports whether the pod's quota is only the container's own: it has the same value, and no other container runs.
 func OneConstraint(c *facts.Pod, own, pod *Level) bool {
-	if pod.Kind != cgroup.Pod || !own.Limited() || !pod.Limited() || own.Max != pod.Max {
+	sameQuota := own.Limited() && pod.Limited() && own.Max == pod.Max
+	if pod.Kind != cgroup.Pod || !sameQuota {
 		return false
 	}
 	running := 0
 	for _, k := range c.Containers() {
-		if _, stands := c.ContainerGroup(k.Name); stands {
+		if _, exists := c.ContainerGroup(k.Name); exists {
 			running++
 		}
 	}

@@ -129,7 +129,7 @@ func OfGroup(c *facts.Pod, g memcg.Group) (m Memory) {
 	return m
 }
 
-// v1Group is the memory group of cgroup v1 that speaks for a container: its own, or that of a pod which has no other.
+// v1Group is the memory group of cgroup v1 that stands for a container: its own, or that of a pod which has no other.
 func v1Group(c *facts.Pod, k facts.Container) (g cgroup.V1Group, own, ok bool) {
 	if c.Mode != cgroup.V1 && c.Mode != cgroup.Hybrid {
 		return g, false, false
@@ -175,7 +175,7 @@ func byV1(c *facts.Pod, k facts.Container) (m Memory) {
 	return m.estimated(Usage)
 }
 
-// Counters are those that the kubelet tells of a container by its ID, or for "" of the pod's own cgroup.
+// Counters are those that the kubelet reports of a container by its ID, or for "" of the pod's own cgroup.
 func Counters(c *facts.Pod, id string) (kubeletstats.Counters, bool) {
 	if c.Node.Name == "" || c.UID == "" {
 		return kubeletstats.Counters{}, false

@@ -49,10 +49,10 @@ func ReadGroup(c *facts.Pod, g cgroup.Group, who, container string, events Event
 	return m
 }
 
-// IsPod says whether it is the pod's own group.
+// IsPod reports whether it is the pod's own group.
 func (m Group) IsPod(c *facts.Pod) bool { return m.Group.Path == c.Groups.Pod.Path }
 
-// Limited says whether the group has a memory limit.
+// Limited reports whether the group has a memory limit.
 func (m Group) Limited() bool { return m.LimitErr == nil && !m.Limit.Max && m.Limit.Bytes > 0 }
 
 // Count is an event of the group itself, or where memory.events.local was not

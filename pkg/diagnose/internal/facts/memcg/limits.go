@@ -9,29 +9,22 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 )
 
-// SliceRepeatsLimit says whether the pod's cgroup only repeats the container's
-// own memory limit: the same value, and no other container beside it. An init
-// container runs alone but for the sidecars started before it.
+// SliceRepeatsLimit reports whether the pod's memory limit is only the container's own: it has the same value, and no other
+// container runs at the same time.
 func SliceRepeatsLimit(c *facts.Pod, k facts.Container) bool {
 	limit, _ := c.MemoryLimit()
 	return SliceRepeatsLimitOf(c, k, limit)
 }
 
-// SliceRepeatsLimitOf asks it of a limit that the pod's cgroup had at some
-// moment, 0 for none or not known. In a pod of one container that names its
-// limit the kubelet has nothing else to make the pod's limit of, whatever it
-// was before a resize.
+// SliceRepeatsLimitOf does the same for a limit that the pod's cgroup had earlier, 0 if none or unknown. A pod with one container
+// always has that container's limit, also before a resize.
 func SliceRepeatsLimitOf(c *facts.Pod, k facts.Container, limit uint64) bool {
 	own := OwnLimits(k)
 	if len(own) == 0 {
 		return false
 	}
 	for _, other := range c.Containers() {
-		switch {
-		case other.Name == k.Name:
-		case k.Init && !k.Sidecar && (!other.Sidecar || other.Index > k.Index):
-		case !k.Init && other.Init && !other.Sidecar:
-		default:
+		if other.Name != k.Name && runsBeside(other, k) {
 			return false
 		}
 	}
@@ -39,9 +32,18 @@ func SliceRepeatsLimitOf(c *facts.Pod, k facts.Container, limit uint64) bool {
 	return limit > 0 && (alone || slices.Contains(own, limit))
 }
 
-// OwnLimits are the limits that the container itself names, as its cgroup
-// would hold them: the spec's, and the one the runtime reports while a resize
-// is on its way.
+// runsBeside reports whether other can run while k does. An init container runs only beside the sidecars that start before it.
+func runsBeside(other, k facts.Container) bool {
+	switch {
+	case k.Init && !k.Sidecar:
+		return other.Sidecar && other.Index <= k.Index
+	case !k.Init:
+		return !other.Init || other.Sidecar
+	}
+	return true
+}
+
+// OwnLimits are the container's memory limits as its cgroup would have them: the spec's, and the status's during a resize.
 func OwnLimits(k facts.Container) []uint64 {
 	spec, ok := k.Resources.Limits[corev1.ResourceMemory]
 	if !ok || spec.IsZero() {
@@ -59,7 +61,7 @@ func OwnLimits(k facts.Container) []uint64 {
 // PageSize is the page size that limits are rounded to.
 const PageSize = 4096
 
-// PageFloor is what the kernel makes of a limit.
+// PageFloor rounds a limit down to whole pages, as the kernel does.
 func PageFloor(b uint64) uint64 { return b &^ (PageSize - 1) }
 
 // RefusedHugePages returns the huge page sizes for which the pod's limit rejected an allocation.

@@ -32,7 +32,7 @@ func SwapRoom(c *facts.Pod, m Group) (room uint64, known bool) {
 	return swapRoomOf(c.Node, m.Group)
 }
 
-// noSwap says whether the kubelet gives no container any swap.
+// noSwap reports whether the kubelet gives no container any swap.
 func noSwap(n *facts.Node) bool {
 	return n.ConfigErr == nil && n.Config.MemorySwapBehavior != string(cgroup.LimitedSwap)
 }

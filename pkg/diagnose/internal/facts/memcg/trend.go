@@ -19,8 +19,9 @@ type Peak struct {
 func PeakOf(c *facts.Pod, g cgroup.Group) (Peak, bool) {
 	peak, errPeak := g.MemoryPeak()
 	current, errCurrent := g.MemoryCurrent()
-	held, ok := heldIn(g)
-	if errPeak != nil || errCurrent != nil || !ok || peak == 0 {
+	held, ok := unreclaimableIn(g)
+	allRead := errPeak == nil && errCurrent == nil && ok
+	if !allRead || peak == 0 {
 		return Peak{}, false
 	}
 	cache := current - min(current, held)
@@ -29,7 +30,7 @@ func PeakOf(c *facts.Pod, g cgroup.Group) (Peak, bool) {
 	}}, true
 }
 
-func heldIn(g cgroup.Group) (uint64, bool) {
+func unreclaimableIn(g cgroup.Group) (uint64, bool) {
 	stat, err := g.MemoryStat()
 	if err != nil {
 		return 0, false
@@ -62,10 +63,11 @@ func TrendOf(c *facts.Pod, k facts.Container) (Trend, bool) {
 	if started.IsZero() {
 		return Trend{}, false
 	}
-	before, okBefore := heldIn(cgroup.Group{FS: c.First.Files, Path: g.Path})
-	now, okNow := heldIn(cgroup.Group{FS: c.Last.Files, Path: g.Path})
+	before, okBefore := unreclaimableIn(cgroup.Group{FS: c.First.Files, Path: g.Path})
+	now, okNow := unreclaimableIn(cgroup.Group{FS: c.Last.Files, Path: g.Path})
 	const sandbox = 1 << 20
-	if !okBefore || !okNow || !k.Running() && before < sandbox {
+	onlySandbox := !k.Running() && before < sandbox
+	if !okBefore || !okNow || onlySandbox {
 		return Trend{}, false
 	}
 	t := Trend{Before: before, Now: now, Over: time.Duration(min(c.WallUsec, 1<<50)) * time.Microsecond, Age: max(c.Last.Time.Sub(started), 0)}

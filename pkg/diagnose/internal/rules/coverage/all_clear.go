@@ -22,9 +22,12 @@ func passed(findings []report.Finding, group report.Group) bool {
 func Healthy(c *facts.Pod, findings []report.Finding) bool {
 	notable := func(f report.Finding) bool {
 		role := f.Plays()
-		return f.Severity != report.Info || role != report.RoleHealthy && role != report.RoleContext && !f.Code.Has(report.Harmless)
+		benign := role == report.RoleHealthy || role == report.RoleContext || f.Code.Has(report.Harmless)
+		return f.Severity != report.Info || !benign
 	}
-	return !slices.ContainsFunc(findings, notable) && passed(findings, report.GroupCPU) && passed(findings, report.GroupMemory) && (c.PodReady() || awaitsReadiness(c))
+	checked := passed(findings, report.GroupCPU) && passed(findings, report.GroupMemory)
+	allClear := checked && !slices.ContainsFunc(findings, notable)
+	return allClear && (c.PodReady() || awaitsReadiness(c))
 }
 
 // awaitsReadiness reports whether a running container has yet to pass its readiness probe.

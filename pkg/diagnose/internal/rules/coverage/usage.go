@@ -15,7 +15,7 @@ import (
 
 // Unchecked reports whether a finding only says that the checks could not run.
 func Unchecked(f report.Finding) bool {
-	return f.Code == report.CgroupV1Unsupported || f.Code == report.EvidenceMissing && f.Reason == check.ReasonNotChecked
+	return f.Code == report.CgroupV1Unsupported || (f.Code == report.EvidenceMissing && f.Reason == check.ReasonNotChecked)
 }
 
 // addUsage gives a lead that names no cause the figures of current usage, and reports whether there are any.
@@ -63,7 +63,8 @@ func podUsage(c *facts.Pod, findings []report.Finding) []report.Finding {
 		return findings
 	}
 	figures, because := inuse.OfPod(c, c.Only)
-	if addUsage(f, figures, because) && Unchecked(*f) && c.PodReady() && len(c.FailedContainers()) == 0 {
+	looksHealthy := c.PodReady() && len(c.FailedContainers()) == 0
+	if addUsage(f, figures, because) && Unchecked(*f) && looksHealthy {
 		f.Severity, f.Remedies = report.Info, nil
 		if h, ok := diagnosis.HintOf(c, c.Only); ok {
 			h.Describe(f)

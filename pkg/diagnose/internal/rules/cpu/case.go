@@ -48,7 +48,7 @@ type (
 // CPU is what is known of each container's CPU time.
 func (c *Pod) CPU() []Container { return cputime.Containers(c.Pod) }
 
-// throttledNow says whether any level of the pod's containers throttles.
+// throttledNow reports whether any level of the pod's containers throttles.
 func (c *Pod) throttledNow() bool {
 	for _, k := range c.CPU() {
 		for _, l := range k.Levels {

@@ -20,7 +20,7 @@ func init() { podRule(cpuAffinityNarrow, report.CPUAffinityNarrow) }
 // startsContainers are processes of which a container's can take over the CPU affinity.
 var startsContainers = regexp.MustCompile(`^(?:containerd|containerd-shim.*|crio|conmon|dockerd|k3s.*|rke2|k0s|kubelite)$`)
 
-// cpuAffinityNarrow speaks of containers whose processes may run on fewer CPUs than their cgroup has, as they took over the affinity of
+// cpuAffinityNarrow reports containers whose processes may run on fewer CPUs than their cgroup has, as they took over the affinity of
 // the service that started them (CPUAffinity of systemd). Newer kernels keep it when the cgroup's set is written. What a program sets
 // for itself is its own affair.
 func cpuAffinityNarrow(c *Pod) []report.Finding {
@@ -36,7 +36,8 @@ func cpuAffinityNarrow(c *Pod) []report.Finding {
 		processes := procs.Of(c.Pod, k)
 		all, known := c.allowedBy(k)
 		narrow := wanted.Intersection(all)
-		if !known || len(processes) == 0 || narrow.Size() == 0 || narrow == all {
+		properSubset := narrow.Size() > 0 && narrow != all
+		if !known || len(processes) == 0 || !properSubset {
 			continue
 		}
 		inherits := true
@@ -88,7 +89,8 @@ func (n *Node) narrowService() (cgroup.Process, cpuset.Set, bool) {
 	}
 	for _, p := range processes {
 		set, err := cpuset.Parse(p.CPUsAllowed)
-		if startsContainers.MatchString(p.Name) && err == nil && !set.IsEmpty() && !online.IsSubsetOf(set) && cgroup.ParsePath(p.Cgroup).Level == cgroup.Other {
+		restricted := err == nil && !set.IsEmpty() && !online.IsSubsetOf(set)
+		if restricted && startsContainers.MatchString(p.Name) && cgroup.ParsePath(p.Cgroup).Level == cgroup.Other {
 			return p, set, true
 		}
 	}

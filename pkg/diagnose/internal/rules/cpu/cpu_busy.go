@@ -14,7 +14,7 @@ import (
 )
 
 // boundTimes says how busy CPUs were where /proc/stat was read once: by what the
-// cgroups used that may run on them. The kubelet tells that of the whole node and of
+// cgroups used that may run on them. The kubelet reports that of the whole node and of
 // its own tree, not which CPUs it was. Where the bounds do not decide, the CPUs'
 // use is not known.
 func (c *Pod) boundTimes(w *Contention) {
@@ -73,7 +73,7 @@ func (c *Pod) boundTimes(w *Contention) {
 	}
 }
 
-// countsWhole says whether the root has counted about as much as the groups below it
+// countsWhole reports whether the root has counted about as much as the groups below it
 // have together. Theirs is the scheduler's time, the root's is counted in ticks, of
 // which a machine can lose many that is itself a guest.
 func (c *Pod) countsWhole(root cgroup.Group) bool {

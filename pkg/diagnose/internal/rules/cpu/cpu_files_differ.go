@@ -37,13 +37,13 @@ func cpuFilesDifferFromSpec(c *Pod) []report.Finding {
 
 const leastForNoneHeadline = "the runtime limits it to 10m, although it should have no CFS quota"
 
-// otherRuntime mends that. A new pod or another limit would not.
+// otherRuntime fixes that. A new pod or another limit would not.
 var otherRuntime = report.Remedy{
 	Summary: "Upgrade crun and CRI-O on the node, or run the pod with runc. This runtime would set the same quota on a new pod.",
 	Effect:  "Up to kubelet 1.36, the feature gate DisableCPUQuotaWithExclusiveCPUs=false makes the kubelet set the limit as the quota.",
 }
 
-// leastForNone says whether a container of CRI-O that is to have no quota has the least there is. The kubelet asks for none
+// leastForNone reports whether a container of CRI-O that is to have no quota has the least there is. The kubelet asks for none
 // with -1, which some versions of crun hand to systemd as an amount.
 func (c *Pod) leastForNone(container string) bool {
 	const least = 1000 // µs
@@ -59,9 +59,9 @@ func (c *Pod) leastForNone(container string) bool {
 	})
 }
 
-// usesBeyondLimit speaks of containers whose quota was not read, and which use far more than their limit by the kubelet's figures.
+// usesBeyondLimit reports containers whose quota was not read, and which use far more than their limit by the kubelet's figures.
 func (c *Pod) usesBeyondLimit() []report.Finding {
-	if c.GroupsErr == nil || c.ConfigErr == nil && !c.Config.CPUCFSQuota || len(cputime.V1Totals(c.Pod)) > 0 {
+	if c.GroupsErr == nil || cputime.QuotaDisabled(c.Pod) || len(cputime.V1Totals(c.Pod)) > 0 {
 		return nil
 	}
 	var out []report.Finding
@@ -69,7 +69,8 @@ func (c *Pod) usesBeyondLimit() []report.Finding {
 		used, e, known := inuse.CPUOf(c.Pod, k)
 		limit := k.Resources.Limits.Cpu()
 		const least = 0.05 // CPUs: the least quota and its rounding are above tiny limits
-		if !known || limit.IsZero() || resized(k) || used < max(cputime.BeyondQuota*limit.AsApproximateFloat64(), least) {
+		limitInForce := !limit.IsZero() && !resized(k)
+		if !known || !limitInForce || used < max(cputime.BeyondQuota*limit.AsApproximateFloat64(), least) {
 			continue
 		}
 		headline := fmt.Sprintf("uses %s, so limits.cpu: %s is not enforced", check.Cores(used), limit)
@@ -82,12 +83,12 @@ func (c *Pod) usesBeyondLimit() []report.Finding {
 	return out
 }
 
-// resized says whether a container that runs has another CPU limit than its spec, as while a resize is on its way.
+// resized reports whether a container that runs has another CPU limit than its spec, as while a resize is on its way.
 func resized(k facts.Container) bool {
 	return k.Status.Resources != nil && k.Status.Resources.Limits.Cpu().Cmp(*k.Resources.Limits.Cpu()) != 0
 }
 
-// limitsNotEnforced speaks of containers on cgroup v1 whose quota is not their CPU limit, beyond what rounding explains.
+// limitsNotEnforced reports containers on cgroup v1 whose quota is not their CPU limit, beyond what rounding explains.
 func (c *Pod) limitsNotEnforced() []report.Finding {
 	var out []report.Finding
 	for _, m := range cputime.V1Totals(c.Pod) {
@@ -99,7 +100,7 @@ func (c *Pod) limitsNotEnforced() []report.Finding {
 		f := report.NewFinding(report.CPUFilesDifferFromSpec, report.Likely, c.Subject(m.Container.Name), "", m.Evidence()[0], c.PodField(m.Container.Field("spec")+".resources.limits.cpu", limit.String(), ""))
 		const rounding = 1000 // µs
 		switch quota, period := float64(m.Max.Quota), float64(m.Max.Period); {
-		case m.Max.Max && own == 0 && (c.ConfigErr != nil || c.Config.CPUCFSQuota):
+		case m.Max.Max && own == 0 && !cputime.QuotaDisabled(c.Pod):
 			f.Headline = fmt.Sprintf("limits.cpu: %s is not enforced: the cgroup has no CFS quota", limit)
 			f.Remedies = []report.Remedy{{Summary: "Check whether the kubelet runs with cpuCFSQuota: false. Some distributions set it automatically and log that.", Steps: nodefix.ReadKubeletLog(c.Pod.Node)}}
 		case !m.Max.Max && math.Abs(quota-limit.AsApproximateFloat64()*period) > max(rounding, period/100):

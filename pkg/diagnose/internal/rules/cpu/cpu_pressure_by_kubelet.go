@@ -37,7 +37,8 @@ func cpuPressureByKubelet(c *Pod) []report.Finding {
 	var out []report.Finding
 	for _, k := range c.Containers() {
 		recent := recentOf(c.Node)[kubeletstats.Cgroup{Namespace: c.Object.Namespace, Pod: c.Object.Name, Container: k.Name}]
-		if !k.Running() || !k.Resources.Limits.Cpu().IsZero() || recent.CPU == nil || recent.NanoCores == nil {
+		measured := recent.CPU != nil && recent.NanoCores != nil
+		if !k.Running() || !k.Resources.Limits.Cpu().IsZero() || !measured {
 			continue
 		}
 		waited, used := min(*recent.CPU/100, 1), float64(*recent.NanoCores)/1e9

@@ -63,7 +63,7 @@ func (c *Pod) metersText(m Measurement) []string {
 	return []string{"two controllers in series with the same quota and unaligned periods, each counting only its own throttling: " + strings.Join(parts, ", ")}
 }
 
-// unusedText says why periods can be cut short while quota is left: CPUs keep unused slices.
+// unusedText says why periods can be throttled while quota is left: CPUs keep unused slices.
 func (c *Pod) unusedText(m Measurement) []string {
 	cpus := cputime.UsableCPUs(c.Pod, m.Container.Name)
 	stranded := cgroup.StrandedUsec(cpus)

@@ -11,7 +11,7 @@ import (
 
 func init() { podRule(cpuSandboxThrottled, report.CPUParentThrottled, report.CPUNotThrottled) }
 
-// cpuSandboxThrottled speaks of a pod whose containers run in a sandbox: one quota
+// cpuSandboxThrottled reports a pod whose containers run in a sandbox: one quota
 // holds for all of them, and only the pod's cgroup counts.
 func cpuSandboxThrottled(c *Pod) []report.Finding {
 	if !c.Sandboxed {
@@ -25,7 +25,7 @@ func cpuSandboxThrottled(c *Pod) []report.Finding {
 		cpulimit.Describe(c.Pod, &f, m, "the pod's total CPU limit")
 		f.Remedies = c.sandboxRemedies(m)
 		return []report.Finding{f}
-	case l.MaxErr == nil && (l.Max.Max || m.Sampled() && m.Periods >= 1 && !cputime.TooFew(m.Throttle)):
+	case l.MaxErr == nil && (l.Max.Max || sampledEnough(m)):
 		return []report.Finding{report.NewFinding(report.CPUNotThrottled, report.Proven, c.Subject(""),
 			fmt.Sprintf("The pod's sandbox, in which all of its containers run, is not throttled: %s.", m.Counts()), m.Evidence()...)}
 	}
@@ -41,4 +41,8 @@ func (c *Pod) sandboxRemedies(m Measurement) []report.Remedy {
 	return []report.Remedy{{
 		Summary: "Raise limits.cpu of the busy container; the sandbox's limit is the sum of all. Which one is busy is not visible from outside the sandbox.",
 	}}
+}
+
+func sampledEnough(m cputime.Measurement) bool {
+	return m.Sampled() && m.Periods >= 1 && !cputime.TooFew(m.Throttle)
 }

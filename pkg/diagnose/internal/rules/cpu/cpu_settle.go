@@ -13,15 +13,20 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// leastSettled is the usage, in CPUs, below which no request is worth a suggestion.
-const leastSettled = 0.1
+// minSettledUsage is the usage, in CPUs, below which no request is worth a suggestion.
+const minSettledUsage = 0.1
 
 // settle adds the request to settle on to the finding that a container is not throttled, if its request is far from its usage, as it
 // is after a generous step. The kernel keeps no peak of CPU usage, so the larger of two averages stands in. A limit reserves
 // nothing and absorbs bursts, so it is lowered only where it is also the request.
 func (c *Pod) settle(k Container, f *report.Finding) {
 	t, sampled := k.Own().RateOrLifetime()
-	if !sampled || !t.HasUsage || t.UsedCPUs < leastSettled || !k.Running() || k.Init && !k.Sidecar || c.Object.Spec.Resources != nil || c.OwnsCPUs(c.UID, k.Name) || c.starved(k) {
+	measured := sampled && t.HasUsage && t.UsedCPUs >= minSettledUsage
+	longRunning := k.Running() && (!k.Init || k.Sidecar)
+	if !measured || !longRunning {
+		return
+	}
+	if c.Object.Spec.Resources != nil || c.OwnsCPUs(c.UID, k.Name) || c.starved(k) {
 		return
 	}
 	peak := max(t.UsedCPUs, k.Own().Totals().For(c.Pod, k).UsedCPUs)
@@ -32,7 +37,8 @@ func (c *Pod) settle(k Container, f *report.Finding) {
 		factor = 1.4
 	}
 	want := cpulimit.Quantity(factor * peak)
-	if request >= peak && request <= 2*peak || limit > 0 && want.AsApproximateFloat64() >= limit {
+	requestFits, reachesLimit := request >= peak && request <= 2*peak, limit > 0 && want.AsApproximateFloat64() >= limit
+	if requestFits || reachesLimit {
 		return
 	}
 	amounts := corev1.ResourceList{corev1.ResourceCPU: want}

@@ -50,7 +50,7 @@ func (c *Pod) judge(w Contention) (byWeight, crowded report.Confidence) {
 	if w.busyKnown && w.busy < busyShare {
 		return "", "" // CPUs were free: it waits for something else
 	}
-	if t, ok := c.Host.Time(); ok && t.taken() {
+	if t, ok := c.Host.Time(); ok && t.usedOutsidePods() {
 		return "", "" // by nobody whom a weight holds back
 	} else if ok && t.sampled && t.used < busyShare {
 		return "", "" // not one CPU of the node was busy

@@ -23,7 +23,7 @@ func init() {
 	nodeRule(nodeCPUBusy, report.NodeCPUBusy, report.NodeCPUSlowed)
 }
 
-// nodeCPUBusy speaks of a node whose CPU time is used up: by pods and services, by interrupts, or taken by the hypervisor.
+// nodeCPUBusy reports a node whose CPU time is used up: by pods and services, by interrupts, or taken by the hypervisor.
 func nodeCPUBusy(n *Node) []report.Finding {
 	t, ok := n.Time()
 	if !ok {
@@ -32,13 +32,14 @@ func nodeCPUBusy(n *Node) []report.Finding {
 	return n.shortOfCPU(t, n.Subject(), n.waits(t))
 }
 
-// waits says whether somebody waits for the CPUs, as far as the kernel's pressure tells. Work that fills a node and hurts nobody is
-// what a node is for.
+// waits reports whether PSI shows threads that wait for a CPU. A node that is fully used while nothing waits is no problem.
 func (n *Node) waits(t nodeTime) facts.Answer {
 	if !t.sampled {
 		stats, err := n.Stats()
 		switch {
-		case err != nil || stats.Node.CPU == nil || stats.Node.CPU.PSI == nil || stats.Node.CPU.PSI.Some == nil || stats.Node.CPU.PSI.Some.Avg10 == nil:
+		case err != nil, stats.Node.CPU == nil, stats.Node.CPU.PSI == nil:
+			return facts.Unknown
+		case stats.Node.CPU.PSI.Some == nil || stats.Node.CPU.PSI.Some.Avg10 == nil:
 			return facts.Unknown
 		case *stats.Node.CPU.PSI.Some.Avg10 >= 100*WaitingShare:
 			return facts.Yes
@@ -74,7 +75,7 @@ func podCPUBusy(c *Pod) []report.Finding {
 		if own, known := c.takes(t); known && slices.ContainsFunc(c.Contended(), fills) {
 			return c.fillsNode(t, own)
 		}
-		if !t.taken() || len(c.Contended()) == 0 {
+		if !t.usedOutsidePods() || len(c.Contended()) == 0 {
 			return nil // cpu-starved-by-weight has the rest
 		}
 		return c.Host.shortOfCPU(t, c.Subject(""), facts.Yes)
@@ -89,10 +90,10 @@ func podCPUBusy(c *Pod) []report.Finding {
 	return out
 }
 
-// runs says whether a container of the pod runs, which alone can wait for a CPU, or failed its probes when it did.
+// runs reports whether a container of the pod is running, or failed its probes while it ran. Only then can it have waited for a CPU.
 func (c *Pod) runs() bool {
 	for _, k := range c.Containers() {
-		if k.Running() || k.End() != nil && len(exits.ContainerEvents(c.Pod, k, "Unhealthy")) > 0 {
+		if k.Running() || (k.End() != nil && len(exits.ContainerEvents(c.Pod, k, "Unhealthy")) > 0) {
 			return true
 		}
 	}
@@ -102,14 +103,14 @@ func (c *Pod) runs() bool {
 // takes is what the pod itself uses.
 func (c *Pod) takes(t nodeTime) (taker, bool) {
 	for _, k := range t.takers {
-		if k.pod == c.Object || k.pod != nil && k.pod.UID == c.Object.UID {
+		if k.pod != nil && k.pod.UID == c.Object.UID {
 			return k, true
 		}
 	}
 	return taker{}, false
 }
 
-// fillsNode speaks of a pod that uses most of its node's CPUs itself.
+// fillsNode reports a pod that uses most of its node's CPUs itself.
 func (c *Pod) fillsNode(t nodeTime, own taker) []report.Finding {
 	if t.used < busyShare*t.cpus {
 		return nil
@@ -121,9 +122,10 @@ func (c *Pod) fillsNode(t nodeTime, own taker) []report.Finding {
 	return []report.Finding{f}
 }
 
-// taken says whether the hypervisor, interrupts or a service of the node take what no request of a pod gives back.
-func (t nodeTime) taken() bool {
-	service := len(t.takers) > 0 && t.takers[0].pod == nil && t.takers[0].unit != "" && t.takers[0].cpus >= serviceShare*t.cpus && t.used >= busyShare*t.cpus
+// usedOutsidePods reports whether the hypervisor, interrupts or a system service use CPU time that no pod request can reserve.
+func (t nodeTime) usedOutsidePods() bool {
+	largestIsService := len(t.takers) > 0 && t.takers[0].pod == nil && t.takers[0].unit != ""
+	service := largestIsService && t.takers[0].cpus >= serviceShare*t.cpus && t.used >= busyShare*t.cpus
 	return service || t.stolen >= stolenShare*t.cpus || t.interrupts >= interruptsShare*t.cpus
 }
 

@@ -18,7 +18,7 @@ func init() {
 	nodeRule(nodeCPUSlowed, report.NodeCPUSlowed)
 }
 
-// How long ago a line of the kernel log may be to speak of now: for the node, and for a pod on it, which may have been well since.
+// How long ago a line of the kernel log may be to count as current: for the node, and for a pod on it, which may have been well since.
 const (
 	slowedLately = time.Hour
 	slowsPod     = 10 * time.Minute
@@ -45,7 +45,7 @@ var slowing = []struct {
 		"Find the task (ps -eo class,rtprio,pcpu,comm, class FF or RR), and stop its busy loop or remove its real-time priority."},
 }
 
-// nodeCPUSlowed speaks of a node whose kernel says that its CPUs are held up.
+// nodeCPUSlowed reports a node whose kernel says that its CPUs are held up.
 func nodeCPUSlowed(n *Node) []report.Finding { return n.slowed(n.Subject(), slowedLately) }
 
 // podCPUSlowed says so of a pod that was there when a CPU stood still.

@@ -29,7 +29,7 @@ func nodeReservationByWeight(n *Node) []report.Finding {
 		return nil
 	}
 	quota, quotaErr := g.CPUMax()
-	if quotaErr == nil && !quota.Max || weight == 0 {
+	if hasQuota := quotaErr == nil && !quota.Max; hasQuota || weight == 0 {
 		return nil
 	}
 	system := cgroup.Group{FS: n.FS, Path: "/system.slice"}
@@ -74,7 +74,8 @@ func (n *Node) underReserved(f *report.Finding, pods, system uint64) {
 	reservation, err := n.Config.Reservation(n.Object.Status.Capacity, n.Rules.Minor)
 	r, ok := reservation[corev1.ResourceCPU]
 	reserved := r.Quantity.MilliValue()
-	if err != nil || !ok || reserved <= 0 || reserved >= all {
+	reservesPart := ok && reserved > 0 && reserved < all
+	if err != nil || !reservesPart {
 		return
 	}
 	kept := float64(system) / float64(pods+system) * float64(all) / 1000

@@ -35,7 +35,7 @@ type taker struct {
 	cpus float64
 }
 
-// Shares of a node's CPU time from which something is worth telling; conventions of this project.
+// Shares of a node's CPU time from which something is worth a finding; conventions of this project.
 const (
 	stolenShare      = 0.1  // taken by the hypervisor
 	interruptsShare  = 0.3  // of all CPUs, in interrupts
@@ -48,7 +48,7 @@ func (n *Node) readTime() (nodeTime, bool) {
 	if n.First != nil {
 		return n.sampledTime()
 	}
-	return n.toldTime()
+	return n.timeFromKubelet()
 }
 
 func (n *Node) sampledTime() (nodeTime, bool) {
@@ -82,9 +82,10 @@ func (n *Node) sampledTime() (nodeTime, bool) {
 	return t, true
 }
 
-func (n *Node) toldTime() (nodeTime, bool) {
+func (n *Node) timeFromKubelet() (nodeTime, bool) {
 	stats, err := n.Stats()
-	if err != nil || stats.Node.CPU == nil || stats.Node.CPU.NanoCores == nil || n.Object == nil {
+	hasUsage := err == nil && stats.Node.CPU != nil && stats.Node.CPU.NanoCores != nil
+	if !hasUsage || n.Object == nil {
 		return nodeTime{}, false
 	}
 	t := nodeTime{cpus: n.Object.Status.Capacity.Cpu().AsApproximateFloat64(), used: float64(*stats.Node.CPU.NanoCores) / 1e9, window: "the last 10 to 15 s"}
