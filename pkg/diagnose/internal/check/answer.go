@@ -57,7 +57,7 @@ func NewAnswer(d Draft) *report.Answer {
 	}
 }
 
-// HeadlineOf is a finding's own, else what its code means.
+// HeadlineOf returns the finding's headline, or the title of its code if it has none.
 func HeadlineOf(f report.Finding) string {
 	if f.Headline != "" {
 		return f.Headline
@@ -87,17 +87,17 @@ func SubjectText(s report.Subject) string {
 
 // Proof names the first few sources of evidence, each once.
 func Proof(because []report.Evidence) string {
-	const most = 3
+	const maxSources = 3
 	var seen, names []string
 	for _, e := range because {
-		if source := sourceName(e.Source); source != "" && !slices.Contains(seen, source) && len(names) < most {
+		if source := sourceName(e.Source); source != "" && !slices.Contains(seen, source) && len(names) < maxSources {
 			seen, names = append(seen, source), append(names, partName(source, e.Field))
 		}
 	}
 	return strings.Join(names, ", ")
 }
 
-// partName says of a pod or a node whether its spec or its status was read.
+// partName adds to a pod or node which part of it was read: spec, status or metadata.
 func partName(source, field string) string {
 	if source != "pod" && source != "node" {
 		return source
@@ -108,7 +108,7 @@ func partName(source, field string) string {
 	return source + " object"
 }
 
-// sourceName is a source as a person calls it, short for a list.
+// sourceName is the short display name of an evidence source.
 func sourceName(source string) string {
 	kind, where, _ := strings.Cut(source, ":")
 	switch kind {

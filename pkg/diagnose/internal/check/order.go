@@ -15,7 +15,7 @@ func Order(findings []report.Finding) {
 	slices.SortStableFunc(findings, func(a, b report.Finding) int {
 		return cmp.Or(
 			cmp.Compare(a.Severity.Rank(), b.Severity.Rank()),
-			cmp.Compare(relevance(a), relevance(b)),
+			cmp.Compare(relevanceRank(a), relevanceRank(b)),
 			cmp.Compare(a.Confidence.Rank(), b.Confidence.Rank()),
 			cmp.Compare(position(a.Code), position(b.Code)),
 			cmp.Compare(b.Harm, a.Harm),
@@ -46,8 +46,8 @@ func position(code report.Code) int {
 	return code.Position()
 }
 
-// relevance puts a problem that is over behind current ones, and last what answers nothing.
-func relevance(f report.Finding) int {
+// relevanceRank puts past problems behind current ones, and background information last.
+func relevanceRank(f report.Finding) int {
 	switch aside := f.Code.Has(report.Aside); {
 	case aside && f.Code.Group() == report.GroupEvidence:
 		return 3
@@ -64,7 +64,7 @@ func relevance(f report.Finding) int {
 func Explains(cause, effect report.Finding) bool {
 	a, b := cause.Subject, effect.Subject
 	otherObject := a.Kind == b.Kind && (a.Namespace != b.Namespace || a.Name != b.Name)
-	otherContainer := a.Container != "" && b.Container != "" && a.Container != b.Container && effect.Code.Group() != report.GroupAdmission
+	otherContainer := differentContainers(a, b) && effect.Code.Group() != report.GroupAdmission
 	return slices.Contains(cause.Explains, effect.Code) && !otherObject && !otherContainer
 }
 
@@ -102,7 +102,7 @@ func Mark(findings []report.Finding, lead int) {
 	for i := range findings {
 		if i != lead {
 			show(&findings[i])
-			findings[i].Repeats = findings[i].Repeats || moot(findings[lead], findings[i])
+			findings[i].Repeats = findings[i].Repeats || redundant(findings[lead], findings[i])
 		}
 	}
 	for i := range findings {
@@ -112,8 +112,8 @@ func Mark(findings []report.Finding, lead int) {
 	}
 }
 
-// moot reports whether a finding restates the lead, or offers a fix that the lead makes pointless.
-func moot(lead, f report.Finding) bool {
+// redundant reports whether a finding restates the lead, or offers a fix that the lead makes pointless.
+func redundant(lead, f report.Finding) bool {
 	tunesBudgets := f.Code.Has(report.Budgeted) && f.Code.Role() == report.RoleContext
 	switch {
 	case f.Code.Has(report.ChildProcess):
@@ -134,8 +134,8 @@ func namesOthers(f report.Figure) bool { return f.Kind == report.FigureOthers }
 
 // alike reports whether the same happened to two containers of one pod, whatever the numbers.
 func alike(a, b *report.Finding) bool {
-	x, y := a.Subject.Container, b.Subject.Container
-	return a.Code == b.Code && a.Reason == b.Reason && a.Key == b.Key && a.Severity == b.Severity && x != y && x != "" && y != ""
+	sameIdentity := a.Code == b.Code && a.Reason == b.Reason && a.Key == b.Key
+	return sameIdentity && a.Severity == b.Severity && differentContainers(a.Subject, b.Subject)
 }
 
 // sameCause reports whether two findings about one subject are one problem: they have the same fix,
@@ -148,4 +148,8 @@ func sameCause(earlier, f *report.Finding) bool {
 		return len(earlier.Remedies) > 0 && earlier.Remedies[0].Steps.Equal(f.Remedies[0].Steps)
 	}
 	return earlier.Code != f.Code && earlier.Happened() == f.Happened() && f.Code.Group() != report.GroupShrinking
+}
+
+func differentContainers(a, b report.Subject) bool {
+	return a.Container != "" && b.Container != "" && a.Container != b.Container
 }

@@ -24,7 +24,7 @@ func assuranceOf(r report.Remedy) assurance {
 	switch {
 	case Failed(r):
 		return failed
-	case searches(r):
+	case isNodeSearch(r):
 		return search
 	case r.Check != nil && r.Check.Outcome == report.Clears:
 		return simulatedCure
@@ -37,11 +37,12 @@ func assuranceOf(r report.Remedy) assurance {
 // Failed reports whether a remedy was checked and does not work.
 func Failed(r report.Remedy) bool { return r.Check != nil && r.Check.Outcome == report.Fails }
 
-func searches(r report.Remedy) bool { return r.Steps.Runs("kubectl", "noderes", "whatif") }
+func isNodeSearch(r report.Remedy) bool { return r.Steps.Runs("kubectl", "noderes", "whatif") }
 
 // checkable reports whether some check covers this kind of remedy. None covers advice or a program's setting.
 func checkable(r report.Remedy) bool {
-	return searches(r) || r.Check != nil && r.Check.Reason != report.NotSimulated && len(r.Settings) == 0
+	simulated := r.Check != nil && r.Check.Reason != report.NotSimulated
+	return isNodeSearch(r) || (simulated && len(r.Settings) == 0)
 }
 
 func changesKubelet(r report.Remedy) bool {
@@ -57,7 +58,7 @@ func rankRemedies(f *report.Finding) {
 		return
 	}
 	all := slices.Clone(f.Remedies) // findings can share them
-	usual := all[0]
+	preferred := all[0]
 	var usable, failures []report.Remedy
 	for _, r := range all {
 		if Failed(r) {
@@ -67,7 +68,7 @@ func rankRemedies(f *report.Finding) {
 		}
 	}
 	if len(usable) == 0 {
-		usable = []report.Remedy{{Summary: strings.TrimSpace("No fix passed its check. " + usual.Check.Detail), Short: "no fix passed its check"}}
+		usable = []report.Remedy{{Summary: strings.TrimSpace("No fix passed its check. " + preferred.Check.Detail), Short: "no fix passed its check"}}
 	}
 	// A change of the kubelet affects every pod on the node, so no check moves it ahead of a change of the pod.
 	sortAmong(usable, func(r report.Remedy) bool { return checkable(r) && changesKubelet(r) })
@@ -77,7 +78,8 @@ func rankRemedies(f *report.Finding) {
 	}
 	// The short fix of the finding describes the remedy that its rule put first.
 	first := &usable[0]
-	if displaced := Failed(usual) || actionable(usual) && !first.Steps.Equal(usual.Steps); displaced && first.Short == "" {
+	outranked := actionable(preferred) && !first.Steps.Equal(preferred.Steps)
+	if displaced := Failed(preferred) || outranked; displaced && first.Short == "" {
 		first.Short = "run explain on it"
 	}
 	f.Remedies = slices.Concat(confirmation(*f, usable), usable, failures)
@@ -91,7 +93,8 @@ func confirmation(f report.Finding, usable []report.Remedy) []report.Remedy {
 	for _, e := range f.Because {
 		sources[cmp.Or(sourceName(e.Source), e.Source)] = true
 	}
-	if proven := f.Confidence == report.Proven && cmp.Or(f.CauseConfidence, report.Proven) == report.Proven; len(steps) == 0 || proven && len(sources) > 1 {
+	proven := f.Confidence == report.Proven && cmp.Or(f.CauseConfidence, report.Proven) == report.Proven
+	if corroborated := proven && len(sources) > 1; corroborated || len(steps) == 0 {
 		return nil
 	}
 	return []report.Remedy{Spelled(report.Remedy{Summary: strings.TrimRight(usable[i].Summary, ":.") + ". The fix cannot be undone, so confirm the cause first.", Short: usable[0].Short, Steps: steps})}
@@ -113,8 +116,9 @@ func sortAmong(remedies []report.Remedy, among func(report.Remedy) bool) {
 func best(usable []report.Remedy) (i int, afterAdvice bool) {
 	i = max(0, slices.IndexFunc(usable, actionable))
 	r, advice := usable[i], usable[0]
-	riskier := (r.Steps.Runnable() || len(r.Settings) > 0) && r.Cautions.Risky() && !advice.Cautions.Risky()
-	return i, i > 0 && (searches(r) || riskier)
+	applicable := r.Steps.Runnable() || len(r.Settings) > 0
+	riskier := applicable && r.Cautions.Risky() && !advice.Cautions.Risky()
+	return i, i > 0 && (isNodeSearch(r) || riskier)
 }
 
 // FixOf is the fix that an answer shows for a list of remedies. It is nil if each has failed its check.

@@ -56,7 +56,7 @@ func RegistryOf[S, V any](view func(S) V, lists ...*[]Rule[S]) func(find func(V)
 	}
 }
 
-// Spell derives the command, patch and edits of each remedy from its steps, and the text of its cautions.
+// Spell derives each remedy's command, patch, edits and caution text from its steps and cautions.
 func Spell(findings []report.Finding) {
 	for i := range findings {
 		for j, r := range findings[i].Remedies {
@@ -76,7 +76,7 @@ func Spelled(r report.Remedy) report.Remedy {
 	return r
 }
 
-// Weaker is the less certain of two.
+// Weaker returns the lower of two confidences.
 func Weaker(a, b report.Confidence) report.Confidence {
 	if b.Rank() > a.Rank() {
 		return b

@@ -73,7 +73,7 @@ func UTC(t time.Time) string {
 	return t.UTC().Format(time.RFC3339)
 }
 
-// Cut keeps the first characters of a text that anyone could have made long.
+// Cut truncates untrusted text to a number of characters.
 func Cut(s string, most int) string {
 	if len(s) <= most {
 		return s
@@ -85,10 +85,10 @@ func Cut(s string, most int) string {
 	return string(r[:most]) + "…"
 }
 
-// longestWord is what a word of a language has at most; what is longer is a name or a value.
-const longestWord = 16
+// maxWordLength is the length above which a word is taken to be a name or a value.
+const maxWordLength = 16
 
-// Headline makes a text fit a headline: it shortens the longest names from within first, since its end tells most, and cuts no word in two.
+// Headline shortens a text to [LongestHeadline]. It first elides the middle of long names, whose ends distinguish them, and then drops whole words.
 func Headline(s string) string {
 	for {
 		over := utf8.RuneCountInString(s) - LongestHeadline
@@ -102,15 +102,15 @@ func Headline(s string) string {
 		if over <= 0 {
 			return s
 		}
-		if n <= longestWord+1 {
+		if n <= maxWordLength+1 {
 			kept := string([]rune(s)[:LongestHeadline-1])
 			return kept[:max(strings.LastIndexByte(kept, ' '), 0)] + "…"
 		}
-		s = strings.Replace(s, longest, CutInside(longest, max(n-over-1, longestWord)), 1)
+		s = strings.Replace(s, longest, CutInside(longest, max(n-over-1, maxWordLength)), 1)
 	}
 }
 
-// CutInside shortens a message from within: whoever passes an error on writes before it, so that its end tells most.
+// CutInside elides the middle of a message. Wrapped errors have their cause at the end, so most of the end is kept.
 func CutInside(s string, most int) string {
 	r := []rune(s)
 	if len(r) <= most {
@@ -120,10 +120,10 @@ func CutInside(s string, most int) string {
 	return string(r[:begin]) + "…" + string(r[len(r)-(most-begin):])
 }
 
-// Clip cuts a text of the API.
+// Clip truncates a message from the API to 400 characters.
 func Clip(s string) string { return Cut(s, 400) }
 
-// Sentence begins with a capital letter.
+// Sentence capitalizes the first letter.
 func Sentence(s string) string {
 	if s == "" {
 		return s
@@ -168,7 +168,7 @@ func Verb(n int, one, many string) string {
 // BothBytes shows a size with its exact value.
 func BothBytes(b uint64) string { return fmt.Sprintf("%s (%d bytes)", Bytes(b), b) }
 
-// CountedAmount is a quantity as kubelet and scheduler sum it up: CPU in thousandths.
+// CountedAmount converts a quantity to the unit that the kubelet and scheduler sum: millicores for CPU.
 func CountedAmount(name corev1.ResourceName, q resource.Quantity) int64 {
 	if name == corev1.ResourceCPU {
 		return q.MilliValue()
@@ -193,7 +193,7 @@ func Noun(n int, word string) string {
 	return word + "s"
 }
 
-// Lasted is a duration in its two largest units.
+// Lasted formats a duration in its two largest units.
 func Lasted(d time.Duration) string {
 	switch {
 	case d < time.Minute:
@@ -214,7 +214,7 @@ func Times(n uint64) string {
 	return fmt.Sprintf("%d times", n)
 }
 
-// LongestHeadline leaves room for it on a line of 80 cells.
+// LongestHeadline is the longest headline that fits an 80-column terminal.
 const LongestHeadline = 78
 
 func Sentences(parts ...string) string {

@@ -8,7 +8,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Cause is what a message or an object says went wrong, with its fix.
+// Cause is the failure that a message or object reports, with its fix.
 type Cause struct {
 	Reason                  report.Reason
 	Key, Headline, ShortFix string
@@ -17,7 +17,7 @@ type Cause struct {
 	Remedy     report.Remedy
 }
 
-// Describe makes the cause that of a finding, and its fix the finding's only remedy.
+// Describe copies the cause into a finding and replaces the finding's remedies.
 func (c Cause) Describe(f *report.Finding) {
 	f.Reason, f.Key, f.Headline, f.ShortFix = c.Reason, c.Key, c.Headline, c.ShortFix
 	f.Remedies = []report.Remedy{c.Remedy}

@@ -12,7 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// FilesDiffer compares files of the pod's slice and of its containers' scopes.
+// FilesDiffer reports the cgroup files of a pod and its containers that do not match the spec.
 func FilesDiffer(c *facts.Pod, code report.Code, files ...string) []report.Finding {
 	if c.GroupsErr != nil || c.Ended() {
 		return nil
@@ -41,8 +41,7 @@ func FilesDiffer(c *facts.Pod, code report.Code, files ...string) []report.Findi
 	return out
 }
 
-// withDefaults selects files, and adds those that nobody writes with what a new
-// cgroup holds.
+// withDefaults returns the expected values of the files. A file that the kubelet never writes is expected to have the kernel's default.
 func withDefaults(wants []cgroup.FileValues, files []string) []cgroup.FileValues {
 	var out []cgroup.FileValues
 	for _, file := range files {
@@ -56,8 +55,7 @@ func withDefaults(wants []cgroup.FileValues, files []string) []cgroup.FileValues
 	return out
 }
 
-// CompareFile gives a finding if the file holds none of the accepted values. A
-// file that was not read says nothing.
+// CompareFile returns a finding if the file holds none of the accepted values. An unread file is recorded as a gap.
 func CompareFile(n *facts.Node, code report.Code, subject report.Subject, who string, g cgroup.Group, want cgroup.FileValues) []report.Finding {
 	got, err := fileText(g, want.File)
 	if len(want.Accept) == 0 {
@@ -68,12 +66,12 @@ func CompareFile(n *facts.Node, code report.Code, subject report.Subject, who st
 		return nil
 	}
 	if slices.ContainsFunc(want.Accept, func(v cgroup.Value) bool {
-		return v.Text == got || noQuota(want.File, v.Text) && noQuota(want.File, got)
+		return equivalent(want.File, v.Text, got)
 	}) {
 		return nil
 	}
 	confidence := report.Proven
-	if want.File == "cpu.max" && n.ConfigErr != nil || n.ConfigFile != "" {
+	if periodUnknown := want.File == "cpu.max" && n.ConfigErr != nil; periodUnknown || n.ConfigFile != "" {
 		confidence = report.Likely // the period, cpuCFSQuota and reservations may be others
 	}
 	f := report.NewFinding(code, confidence, subject, fmt.Sprintf("%s of %s is %q, where the kubelet and the runtime write %s.", want.File, who, got, Alternatives(want.Accept)),
@@ -102,10 +100,11 @@ func CompareFile(n *facts.Node, code report.Code, subject report.Subject, who st
 	return []report.Finding{f}
 }
 
-// noQuota says whether a text of cpu.max is no quota: the period beside it then has no
-// effect, and systemd writes its own one of 100 ms.
-func noQuota(file, text string) bool {
-	return file == "cpu.max" && strings.HasPrefix(text, "max ")
+// equivalent reports whether two contents of a cgroup file have the same effect. Without a quota, the period in cpu.max
+// is irrelevant, and systemd writes its own of 100 ms.
+func equivalent(file, a, b string) bool {
+	bothUnlimited := file == "cpu.max" && strings.HasPrefix(a, "max ") && strings.HasPrefix(b, "max ")
+	return a == b || bothUnlimited
 }
 
 // Alternatives lists accepted values with the rule each comes from.
@@ -124,9 +123,7 @@ func Alternatives(values []cgroup.Value) string {
 	return strings.Join(parts[:len(parts)-1], ", ") + " or " + parts[len(parts)-1]
 }
 
-// fileText is what a file that [cgroup.FileValues] names holds, in the kernel's
-// spelling. A file that its own reader cannot make sense of differs from
-// nothing: it was not understood.
+// fileText returns a cgroup file's content in the kernel's format, or an error if it cannot be parsed.
 func fileText(g cgroup.Group, file string) (string, error) {
 	switch file {
 	case "cpu.max":
@@ -152,6 +149,7 @@ func fileText(g cgroup.Group, file string) (string, error) {
 	return v.String(), err
 }
 
+// KubepodsDiffer is [FilesDiffer] for the kubepods cgroup.
 func KubepodsDiffer(n *facts.Node, code report.Code, files ...string) []report.Finding {
 	g, ok := n.Kubepods()
 	if !ok || n.Object == nil || n.ConfigErr != nil {
@@ -168,8 +166,7 @@ func KubepodsDiffer(n *facts.Node, code report.Code, files ...string) []report.F
 	return out
 }
 
-// fileHeadline sets a cgroup file's value against the one that belongs there, in the
-// words of a pod's spec where there are some.
+// fileHeadline compares a cgroup file's actual and expected values, in the pod spec's terms where possible.
 func fileHeadline(file, got, want string) string {
 	name, read := file, func(text string) string { return text }
 	switch file {

@@ -13,7 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// DoubtConfig takes for likely what was proven by a configuration that only a file tells.
+// DoubtConfig lowers to likely the findings that rest on the kubelet's configuration file, which flags can override.
 func DoubtConfig(n *facts.Node, findings []report.Finding) {
 	if n.ConfigFile == "" {
 		return
@@ -30,7 +30,7 @@ func DoubtConfig(n *facts.Node, findings []report.Finding) {
 // CountOtherFailures adds to a finding the other pods of the workload that were OOM-killed or evicted, as far as the snapshot has them. A
 // controller replaces such pods, and each replacement counts from 0.
 func CountOtherFailures(c *facts.Pod, f *report.Finding) {
-	const mostFigures = 4
+	const maxFigures = 4
 	if c.Snap == nil || metav1.GetControllerOfNoCopy(c.Object) == nil {
 		return
 	}
@@ -56,12 +56,12 @@ func CountOtherFailures(c *facts.Pod, f *report.Finding) {
 		return
 	}
 	text := fmt.Sprintf("at least %s in %s %s", check.Join(parts), of.Kind, of.Name)
-	if f.Summary += " " + text + "."; len(f.Figures) < mostFigures {
+	if f.Summary += " " + text + "."; len(f.Figures) < maxFigures {
 		f.Figures = append(f.Figures, report.FigureOthers.Row(text))
 	}
 }
 
-// MarkAge says in a finding about the node how long ago it last happened, from a day on. After a week it is no trouble of today's.
+// MarkAge marks a node finding as past once it is a day old, and lowers it to info after a week.
 func MarkAge(n *facts.Node, f *report.Finding, last time.Time) {
 	const day = 24 * time.Hour
 	age := n.At.Sub(last)

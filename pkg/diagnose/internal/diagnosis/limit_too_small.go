@@ -13,10 +13,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// enoughToStart is the limit to propose.
+// enoughToStart is a memory limit in which any runtime can start a container.
 const enoughToStart = "64Mi"
 
-// LimitTooSmall explains by a message of the runtime a container, or the sandbox for "", that cannot be made within its memory limit.
+// LimitTooSmall rewrites a finding if the runtime's message shows that the memory limit is too small to start the container ("" for the sandbox).
 func LimitTooSmall(c *facts.Pod, container, message string, f *report.Finding) bool {
 	if !facts.KilledAtStart(message) {
 		return false
@@ -24,13 +24,16 @@ func LimitTooSmall(c *facts.Pod, container, message string, f *report.Finding) b
 	var smallest facts.Container
 	var limit resource.Quantity
 	for _, k := range c.Containers() {
-		has := k.Resources.Limits.Memory()
-		if (container == "" || k.Name == container) && !has.IsZero() && (limit.IsZero() || has.Cmp(limit) < 0) {
-			smallest, limit = k, *has
+		own := k.Resources.Limits.Memory()
+		if selected := container == "" || k.Name == container; !selected || own.IsZero() {
+			continue
+		}
+		if limit.IsZero() || own.Cmp(limit) < 0 {
+			smallest, limit = k, *own
 		}
 	}
 	if limit.IsZero() || limit.Value() >= facts.NeededToStart {
-		return false // what else kills a start is told by the runtime's own words
+		return false // the runtime's message names any other cause
 	}
 	f.Cap(report.Likely)
 	f.Reason, f.Key, f.ShortFix = "MemoryLimitTooSmall", "", "raise limits.memory"

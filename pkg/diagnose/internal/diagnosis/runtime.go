@@ -67,16 +67,16 @@ func relabelsVolumes(c *facts.Pod) bool {
 // rejectedQuota explains a rejected CFS quota by a CPU limit that is written like bytes, or is below 1 ms per period.
 // A limit that systemd does not round can only have been rejected for the quota of a cgroup above the pod.
 func rejectedQuota(c *facts.Pod, cause Cause) Cause {
-	const absurd, leastMilli = 1000 * 1000, 10
+	const implausibleCPUs, minMilliCPU = 1000 * 1000, 10
 	rounded := false
 	for _, k := range c.Containers() {
-		rounded = rounded || k.Resources.Limits.Cpu().MilliValue()%leastMilli != 0
+		rounded = rounded || k.Resources.Limits.Cpu().MilliValue()%minMilliCPU != 0
 		switch limit := k.Resources.Limits.Cpu(); {
 		case k.Running() || k.Finished(): // its quota was accepted
-		case limit.Value() >= absurd:
+		case limit.Value() >= implausibleCPUs:
 			return Cause{Reason: "CPULimitInBytes", ShortFix: "correct limits.cpu", Headline: fmt.Sprintf("the kernel rejects a CPU limit of %s, which is %d CPUs", limit, limit.Value()),
 				Remedy: report.Remedy{Summary: "Write limits.cpu of " + k.Name + " in CPUs, or in millicores with the suffix m: M and Mi are for bytes."}}
-		case limit.Sign() > 0 && limit.MilliValue() < leastMilli:
+		case limit.Sign() > 0 && limit.MilliValue() < minMilliCPU:
 			return Cause{Reason: "CPULimitTooSmall", ShortFix: "raise limits.cpu", Headline: fmt.Sprintf("the kernel rejects a CPU limit of %s: the minimum quota is 1 ms", limit),
 				Remedy: report.Remedy{Summary: "Give " + k.Name + " a CPU limit of 10m or more, or none."}}
 		}

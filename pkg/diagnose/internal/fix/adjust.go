@@ -17,9 +17,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// CheckChange records the outcome of a remedy of [Change] or its kin. If that remedy does not pass, what would comes
-// before it: the largest values that are accepted, and the same values with a raised LimitRange or ResourceQuota.
-// Other remedies are returned as they are.
+// CheckChange checks a remedy built by [Change] or a similar function. If it fails, passing alternatives are put before it:
+// the largest accepted values, and the same values with a raised LimitRange or ResourceQuota. Other remedies are returned unchanged.
 func CheckChange(r report.Remedy, kubelet Kubelet) []report.Remedy {
 	in, ok := r.Intent.(*intent)
 	r.Intent = nil
@@ -33,7 +32,7 @@ func CheckChange(r report.Remedy, kubelet Kubelet) []report.Remedy {
 		}
 		return []report.Remedy{r}
 	}
-	return append(adjuster{kubelet}.alternatives(r, first), first.recorded(r))
+	return append(adjuster{kubelet}.alternatives(r, first), first.withCheck(r))
 }
 
 // alternatives are the remedies that pass where the one that a rule asked for does not, the better first.
@@ -53,10 +52,10 @@ func (a adjuster) alternatives(asked report.Remedy, first verdict) []report.Reme
 		return []report.Remedy{{Summary: v.precondition()}}
 	case !ok:
 		return out
-	case len(out) == 0 || mayEdit && !v.doubles(bound):
+	case len(out) == 0, mayEdit && !v.stillDoubles(bound):
 		return append([]report.Remedy{raising}, out...)
 	}
-	_, _, wanted := first.intent.raises(bound.Resource)
+	_, _, wanted := first.intent.target(bound.Resource)
 	amount := facts.Quantity(bound.Resource, wanted)
 	out[0].Summary = check.Sentences(out[0].Summary, fmt.Sprintf("If that is not enough, %s and set %s.", raising.Short, &amount))
 	return append(out, raising)
@@ -66,14 +65,14 @@ func (a adjuster) alternatives(asked report.Remedy, first verdict) []report.Reme
 func (v verdict) adjusted(bound *policy.Violation) report.Remedy {
 	r := v.plan.remedy() // what the rule added is about the values that it asked for
 	r.Short = v.intent.shortFix(v.plan)
-	if r = v.recorded(r); r.Check.Outcome == report.Admissible {
+	if r = v.withCheck(r); r.Check.Outcome == report.Admissible {
 		r.Check.Reason, r.Check.Detail = bound.Reason, check.Sentences(r.Check.Detail, "Adjusted: "+bound.String()+".")
 	}
 	return r
 }
 
-// recorded is the remedy with the verdict as its check. It has no command if that would do harm.
-func (v verdict) recorded(r report.Remedy) report.Remedy {
+// withCheck stores the verdict as the remedy's check, and removes a command that would do harm.
+func (v verdict) withCheck(r report.Remedy) report.Remedy {
 	if v.rejected != nil {
 		return report.Remedy{Summary: r.Summary, Check: &report.Check{Outcome: report.Fails, Reason: v.rejected.Reason, Detail: sentence(v.rejected)}}
 	}
@@ -85,7 +84,7 @@ func (v verdict) recorded(r report.Remedy) report.Remedy {
 		}
 		r.Summary = check.Sentences(r.Summary, fmt.Sprintf("The new pod needs %s node: %s.", needs, v.unplaced))
 		v.unchecked = notChecked(NeedsAnotherNode, "The new pod fits on none of the nodes that were read.")
-		if (!v.oldStays || v.tooLarge) && !provisioned(v.intent.pod) {
+		if harmful := !v.oldPodSurvives || v.tooLarge; harmful && !autoProvisioned(v.intent.pod) {
 			// The command would remove the old pod for one that may stay Pending, or start a rollout that cannot finish.
 			r.Summary = check.Sentences(r.Summary, fmt.Sprintf("Once there is one, set %s.", v.intent.want))
 			r.Steps = r.Steps.Manual()
@@ -103,7 +102,7 @@ func (v verdict) outcome(byRule *report.Check) *report.Check {
 		out = *notChecked(report.NotSimulated, "Whether the application works with less is not known.")
 	}
 	out.Passed = v.passed
-	if byRule != nil && byRule.Outcome == report.Clears && v.unplaced == nil && !v.notReplayed {
+	if cured := byRule != nil && byRule.Outcome == report.Clears; cured && v.unplaced == nil && !v.notReplayed {
 		out.Outcome = report.Clears
 		for _, name := range byRule.Passed {
 			if !slices.Contains(out.Passed, name) {
@@ -117,9 +116,12 @@ func (v verdict) outcome(byRule *report.Check) *report.Check {
 	return &out
 }
 
-// provisioned reports whether Karpenter or Fargate manages the pod's node, and so adds one for a pod that fits nowhere.
-func provisioned(c *facts.Pod) bool {
-	return c.OnFargate() || c.Node.Object != nil && c.Node.Object.Labels[karpenter.NodePoolLabel] != ""
+// autoProvisioned reports whether Karpenter or Fargate manages the pod's node, and so adds one for a pod that fits nowhere.
+func autoProvisioned(c *facts.Pod) bool {
+	if c.OnFargate() {
+		return true
+	}
+	return c.Node.Object != nil && c.Node.Object.Labels[karpenter.NodePoolLabel] != ""
 }
 
 // precondition says what has to change before a rejected fix can pass.
@@ -154,13 +156,13 @@ func (a adjuster) settle(first verdict) (verdict, *policy.Violation) {
 		}
 		v, bound = accepted, v.rejected
 	}
-	if v.unplaced != nil && !provisioned(v.intent.pod) {
+	if v.unplaced != nil && !autoProvisioned(v.intent.pod) {
 		if alone, ok := a.withoutCopy(v); ok && alone.rejected == nil && alone.unplaced == nil {
 			return alone, v.unplaced
 		}
 		// Another node may have more, so a lower value is preferred only if it is most of the way, or if the command would be withheld.
 		share := 0.0
-		if v.oldStays && !v.tooLarge {
+		if v.oldPodSurvives && !v.tooLarge {
 			share = 0.5
 		}
 		if placed, ok := a.lower(v, v.unplaced, share, func(v verdict) *policy.Violation { return cmp.Or(v.rejected, v.unplaced) }); ok {
@@ -219,12 +221,13 @@ func (a adjuster) withRatio(v verdict) verdict {
 // of the increase that was asked for: less is not worth a restart.
 func (a adjuster) lower(v verdict, bound *policy.Violation, share float64, violation func(verdict) *policy.Violation) (verdict, bool) {
 	in, name := v.intent, bound.Resource
-	kind, now, wanted := in.raises(name)
+	kind, now, wanted := in.target(name)
 	if in.newPod || wanted <= now {
 		return v, false
 	}
 	step := facts.RoundingUnit(name)
-	exclusive := name == corev1.ResourceCPU && now%1000 == 0 && wanted%1000 == 0 && v.result.Status.QOSClass == corev1.PodQOSGuaranteed && in.pod.Config.CPUManagerPolicy == "static"
+	wholeCPUs := name == corev1.ResourceCPU && now%1000 == 0 && wanted%1000 == 0
+	exclusive := wholeCPUs && v.result.Status.QOSClass == corev1.PodQOSGuaranteed && in.pod.Config.CPUManagerPolicy == "static"
 	if exclusive {
 		step = 1000 // a fraction would lose the exclusive CPUs
 	}
@@ -247,8 +250,8 @@ func (a adjuster) lower(v verdict, bound *policy.Violation, share float64, viola
 		}
 		return by != nil && !gaps(by)
 	}))
-	const mostReplays = 16
-	for steps := most; steps >= least && steps > most-mostReplays; steps-- {
+	const maxReplays = 16
+	for steps := most; steps >= least && steps > most-maxReplays; steps-- {
 		lowered := try(steps, bound)
 		if violation(lowered) == nil {
 			return lowered, true
@@ -258,8 +261,8 @@ func (a adjuster) lower(v verdict, bound *policy.Violation, share float64, viola
 	return v, false
 }
 
-// raises is the limit, or else the request, that the intent sets for a resource, with the pod's present amount.
-func (in intent) raises(name corev1.ResourceName) (kind string, now, wanted int64) {
+// target returns which field the intent sets for a resource (the limit, or else the request), with the current and the new amount.
+func (in intent) target(name corev1.ResourceName) (kind string, now, wanted int64) {
 	want, has := in.want.Pod, facts.PodLevel(&in.pod.Object.Spec)
 	if r := facts.ResourcesIn(&in.pod.Object.Spec, in.want.Container); r != nil && in.want.OfContainer() {
 		want, has = in.want.Own, *r

@@ -1,5 +1,5 @@
 // Package fix builds the fix of a pod, routes it to the object that the pod comes from, checks the pod that results, and derives
-// the undo of any fix. Rules call [Change] and its kin; the driver calls [CheckChange] and [Undoer].
+// the undo of any fix. Rules call [Change] and its variants; the driver calls [CheckChange] and [Undoer].
 package fix
 
 import (
@@ -16,8 +16,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// WholeSteps is what a proposed amount of memory is a multiple of, so that it is a size
-// that people write.
+// WholeSteps is the unit to which a proposed memory size is rounded.
 const WholeSteps = 16 << 20
 
 // Change is the fix that gives a container these requests and limits. It edits the place that the pod's spec comes from, and has

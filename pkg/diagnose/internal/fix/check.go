@@ -43,8 +43,8 @@ type verdict struct {
 	result *corev1.Pod
 	// rejected is certain. unplaced says only that none of the nodes that were read can take the pod.
 	rejected, unplaced *policy.Violation
-	// oldStays: the old pod is not lost if the new one never starts.
-	oldStays bool
+	// oldPodSurvives: the old pod is not lost if the new one never starts.
+	oldPodSurvives bool
 	// tooLarge: none of those nodes could take it even if it ran only its daemons.
 	tooLarge bool
 	// notReplayed: a kubelet's managers may still reject the pod.
@@ -66,11 +66,13 @@ func (in intent) judge(kubelet Kubelet) verdict {
 	if in.policies != nil {
 		ns = *in.policies
 	}
-	v.lacks(ns.unread)
-	v.lacks(v.plan.unchecked)
+	v.recordUnchecked(ns.unread)
+	v.recordUnchecked(v.plan.unchecked)
 	v.result = resultOf(c, v.plan, ns.ranges)
 	r := replacement(c, v.plan, v.result)
-	v.oldStays = r.Surge || r.InPlace || !facts.Active(c.Object) || c.Object.Spec.NodeName == ""
+	unscheduled := c.Object.Spec.NodeName == ""
+	nothingToLose := unscheduled || !facts.Active(c.Object)
+	v.oldPodSurvives = r.Surge || r.InPlace || nothingToLose
 	if v.rejected = cmp.Or(policy.Validate(v.result), policy.LimitRanges(v.result, ns.ranges), policy.Quotas(r, ns.quotas)); v.rejected != nil {
 		return v
 	}
@@ -79,17 +81,19 @@ func (in intent) judge(kubelet Kubelet) verdict {
 		v.rejected = beyondFargate(v.result)
 		return v
 	}
-	if v.plan.delivery == asCopy || facts.Grows(c.Object, v.result) || c.Object.Spec.NodeName == "" && !v.plan.applies.Empty() {
+	copied, pendingChanged := v.plan.delivery == asCopy, unscheduled && !v.plan.applies.Empty()
+	if copied || pendingChanged || facts.Grows(c.Object, v.result) {
 		v.schedule(r.Surge)
 	}
-	if v.rejected == nil && v.unplaced == nil && (v.plan.delivery == asCopy || v.plan.delivery != inPlace && !in.want.Empty()) {
+	replacedChanged := v.plan.delivery != inPlace && !in.want.Empty()
+	if readmitted := copied || replacedChanged; readmitted && v.rejected == nil && v.unplaced == nil {
 		v.admit(kubelet)
 	}
 	return v
 }
 
-// lacks records why a check could not run. The first reason is the one that is reported.
-func (v *verdict) lacks(why *report.Check) {
+// recordUnchecked records why a check could not run. The first reason is the one that is reported.
+func (v *verdict) recordUnchecked(why *report.Check) {
 	switch {
 	case why == nil:
 	case v.unchecked == nil:
@@ -105,7 +109,8 @@ func resultOf(c *facts.Pod, p plan, ranges []corev1.LimitRange) *corev1.Pod {
 	pod := &corev1.Pod{ObjectMeta: c.Object.ObjectMeta, Spec: *c.Object.Spec.DeepCopy()}
 	pod.UID += "-new"
 	o := facts.WorkloadOf(c)
-	fromOwner := (p.delivery == fromTemplate || p.delivery == byRollout) && o != nil && o.Spec != nil
+	usesTemplate := p.delivery == fromTemplate || p.delivery == byRollout
+	fromOwner := usesTemplate && o != nil && o.Spec != nil
 	if fromOwner {
 		pod.Spec.Resources = o.Spec.Resources.DeepCopy()
 		for _, k := range slices.Concat(o.Spec.InitContainers, o.Spec.Containers) {
@@ -149,16 +154,19 @@ func replacement(c *facts.Pod, p plan, result *corev1.Pod) policy.Replacement {
 // admit replays the kubelet of the pod's node. The scheduler does not know NUMA nodes or cores, so it may choose that node again.
 func (v *verdict) admit(kubelet Kubelet) {
 	c := v.intent.pod
-	if v.result.Status.QOSClass != corev1.PodQOSGuaranteed || c.Node.Name == "" || c.ConfigErr == nil && c.Config.CPUManagerPolicy != "static" && c.Config.MemoryManagerPolicy != "Static" {
+	managersOff := c.ConfigErr == nil && !hasStaticManager(c)
+	if v.result.Status.QOSClass != corev1.PodQOSGuaranteed || c.Node.Name == "" || managersOff {
 		return // its managers allocate nothing to this pod
 	}
 	deleted := c.Object
 	if v.plan.delivery == asCopy {
 		deleted = nil
 	}
-	if fit, known := c.FitOn(c.Node.Object, c.Object); known && len(facts.Filter(v.result, fit)) > 0 || v.plan.delivery == asCopy && v.plan.node == "" {
+	fit, known := c.FitOn(c.Node.Object, c.Object)
+	misfits, unboundCopy := known && len(facts.Filter(v.result, fit)) > 0, v.plan.delivery == asCopy && v.plan.node == ""
+	if misfits || unboundCopy {
 		v.notReplayed = true
-		v.lacks(notChecked(KubeletStateUnreadable, "The new pod goes to another node, whose kubelet was not replayed."))
+		v.recordUnchecked(notChecked(KubeletStateUnreadable, "The new pod goes to another node, whose kubelet was not replayed."))
 		return
 	}
 	rejection, err := "", c.ConfigErr
@@ -167,7 +175,7 @@ func (v *verdict) admit(kubelet Kubelet) {
 	}
 	if err != nil {
 		v.notReplayed = true
-		v.lacks(notChecked(KubeletStateUnreadable, "The kubelet of %s cannot be replayed without its configuration, topology, checkpoints and devices.", c.Node.Name))
+		v.recordUnchecked(notChecked(KubeletStateUnreadable, "The kubelet of %s cannot be replayed without its configuration, topology, checkpoints and devices.", c.Node.Name))
 	} else if rejection != "" {
 		name := corev1.ResourceCPU
 		if _, cpu := facts.Merged(v.intent.want.Own.Requests, v.intent.want.Pod.Requests)[name]; !cpu {

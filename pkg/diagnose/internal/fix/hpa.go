@@ -37,7 +37,7 @@ func CheckReplicas(s *snapshot.Snapshot, r report.Remedy) report.Remedy {
 		hpa := facts.HPAOf(s, target)
 		if hpa == nil {
 			if _, err := s.HorizontalPodAutoscalers(); replicas > 0 && (err != nil || s.Partial("cluster/"+facts.HPAResource+".json") != nil) {
-				r = withoutHPAs(r)
+				r = noteHPAsUnread(r)
 			}
 			continue
 		}
@@ -70,8 +70,8 @@ func raiseBounds(hpa *autoscalingv2.HorizontalPodAutoscaler, replicas int64) (st
 	return steps, advice
 }
 
-// withoutHPAs says that a remedy was not checked against HorizontalPodAutoscalers, wherever its check claims anything.
-func withoutHPAs(r report.Remedy) report.Remedy {
+// noteHPAsUnread says that a remedy was not checked against HorizontalPodAutoscalers, wherever its check claims anything.
+func noteHPAsUnread(r report.Remedy) report.Remedy {
 	if r.Check == nil || r.Check.Outcome == report.NotChecked {
 		r.Warn(report.CautionNote, hpasNotListed+" One could change the number of replicas after this fix.")
 		return r
@@ -86,19 +86,21 @@ func withoutHPAs(r report.Remedy) report.Remedy {
 func (v verdict) underHPA(r report.Remedy) report.Remedy {
 	c, o := v.intent.pod, facts.WorkloadOf(v.intent.pod)
 	scalable := o != nil && slices.Contains([]string{"Deployment", "StatefulSet", "ReplicaSet"}, o.Kind)
-	if !scalable || !facts.Grows(c.Object, v.result) && !facts.Grows(v.result, c.Object) {
+	requestsChange := facts.Grows(c.Object, v.result) || facts.Grows(v.result, c.Object)
+	if !scalable || !requestsChange {
 		return r
 	}
 	hpa := facts.HPAOf(c.Snap, o.Object)
 	if hpa == nil {
 		if all, err := c.Snap.HorizontalPodAutoscalers(); err != nil || !listed(c, facts.HPAResource, len(inNamespace(all, o.Namespace))) {
-			return withoutHPAs(r)
+			return noteHPAsUnread(r)
 		}
 		return r
 	}
 	for _, t := range facts.UtilizationTargets(hpa) {
 		was, now := t.ScalingPoint(c.Object), t.ScalingPoint(v.result)
-		if was == 0 || now == 0 || was == now || ptr.Deref(hpa.Spec.MinReplicas, 1) == hpa.Spec.MaxReplicas {
+		moves := was != 0 && now != 0 && was != now
+		if fixedSize := ptr.Deref(hpa.Spec.MinReplicas, 1) == hpa.Spec.MaxReplicas; fixedSize || !moves {
 			continue
 		}
 		replicas := "fewer"

@@ -9,8 +9,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// ReuseInitCPUs has the app take the CPUs over. An only init container that asks for fewer than
-// the first container of the app gets as many.
+// ReuseInitCPUs lets the app container reuse the init container's exclusive CPUs. A single init container that requests
+// fewer CPUs than the first app container is raised to the same number.
 func ReuseInitCPUs(h managers.InitHold) report.Remedy {
 	const effect = "With the same request or the same cores, the app container reuses all the init container's CPUs. A fractional request allocates none."
 	if spec := h.Pod.Object.Spec; len(h.Names) == 1 && len(spec.Containers) > 0 {

@@ -12,11 +12,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 )
 
-// injector adds containers to pods as they are made. The workload's own template does not have
-// them: what they get is written somewhere else.
+// injector is a webhook that adds containers to new pods. They are not in the workload's template, so their resources are set elsewhere.
 type injector struct {
-	container string // its container, or how the names of several begin
-	mark      string // how an annotation of the pods that it changed begins
+	container string // name or name prefix of its containers
+	mark      string // prefix of an annotation on the pods that it mutated
 	// requests and limits are the annotations of the pod's template for them.
 	requests, limits map[corev1.ResourceName]string
 	// where names the place for those that read no annotations.
@@ -40,7 +39,7 @@ var injectors = []injector{
 		where: "resourceRequirements of the language in the OpenTelemetry Operator's Instrumentation object"},
 }
 
-// injectorOf is who added a container, if anybody.
+// injectorOf returns the webhook that added a container, if any.
 func injectorOf(c *facts.Pod, container string) (injector, bool) {
 	marked := func(mark string) bool {
 		for key := range c.Object.Annotations {

@@ -24,7 +24,9 @@ func RaiseLimit(c *facts.Pod, container, summary string, name corev1.ResourceNam
 	}
 	if _, follows := in.want.Own.Requests[name]; follows {
 		changed := changedPod(c.Object, in.want)
-		if fit, known := c.FitOn(c.Node.Object); !known || len(fit.Insufficient(changed)) == 0 || provisioned(c) || mayOwnCPUs(c) || facts.IsBare(c.Object) && in.notResized() == "" {
+		fit, known := c.FitOn(c.Node.Object)
+		mayFit := !known || len(fit.Insufficient(changed)) == 0 || autoProvisioned(c)
+		if mayFit || hasStaticManager(c) || in.resizesInPlace() {
 			in.summary = check.Sentences(in.summary, "The request follows, so that the pod stays Guaranteed.")
 			return in.remedy()
 		}
@@ -32,8 +34,8 @@ func RaiseLimit(c *facts.Pod, container, summary string, name corev1.ResourceNam
 	return in.keepingRequest(name).remedy()
 }
 
-// mayOwnCPUs reports that the pod's QoS class decides whether it gets exclusive CPUs or NUMA-local memory.
-func mayOwnCPUs(c *facts.Pod) bool {
+// hasStaticManager reports whether the static CPU or Memory Manager runs, so that the QoS class decides the pod's placement.
+func hasStaticManager(c *facts.Pod) bool {
 	return c.ConfigErr == nil && (c.Config.CPUManagerPolicy == "static" || c.Config.MemoryManagerPolicy == "Static")
 }
 
@@ -55,7 +57,10 @@ func (in intent) keepingRequest(name corev1.ResourceName) intent {
 func RemoveLimit(c *facts.Pod, container, summary string, name corev1.ResourceName) (report.Remedy, bool) {
 	k, _ := c.ContainerNamed(container)
 	template, ns := c.Template(container), policiesOf(c)
-	if template == nil || c.OnFargate() || ns.unread != nil || c.Object.Spec.Resources != nil || alloc.QOSClass(c.Object, c.Rules) != corev1.PodQOSBurstable {
+	if template == nil || ns.unread != nil || c.OnFargate() {
+		return report.Remedy{}, false
+	}
+	if c.Object.Spec.Resources != nil || alloc.QOSClass(c.Object, c.Rules) != corev1.PodQOSBurstable {
 		return report.Remedy{}, false
 	}
 	if written := template.Resources.Limits[name]; written.IsZero() || written.Cmp(k.Resources.Limits[name]) != 0 {
@@ -69,4 +74,9 @@ func RemoveLimit(c *facts.Pod, container, summary string, name corev1.ResourceNa
 	}
 	v := in.judge(nil) // the kubelet is replayed only for Guaranteed pods
 	return in.remedy(), v.rejected == nil && v.plan.delivery != unknownDelivery
+}
+
+// resizesInPlace reports whether the pod is bare and accepts the change without being recreated.
+func (in intent) resizesInPlace() bool {
+	return facts.IsBare(in.pod.Object) && in.resizeBlocker() == ""
 }

@@ -11,21 +11,23 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// runsOnce are kinds of one run each: builds, tasks and jobs of CI.
+// runsOnce are the owner kinds that represent a single run, such as builds and CI jobs.
 var runsOnce = map[string]bool{"Build": true, "TaskRun": true, "PipelineRun": true, "Workflow": true, "EphemeralRunner": true}
 
-// foreignOwner says where a controller that is no built-in workload takes the pod's spec from.
+// foreignOwner names where a controller other than a built-in workload gets the pod's spec.
 func foreignOwner(c *facts.Pod, o *metav1.OwnerReference) string {
 	meta := &c.Object.ObjectMeta
 	config := cmp.Or(meta.Annotations["openshift.io/deployment-config.name"], meta.Labels["deploymentconfig"])
-	switch m := c.Manager(); {
+	m := c.Manager()
+	appliesOwner := !m.Operator || strings.HasSuffix(o.Kind, "Set")
+	switch {
 	case facts.ArgoRolloutOf(meta) != "":
 		return "Rollout " + facts.ArgoRolloutOf(meta) + ", or the Deployment that it refers to"
 	case config != "" && o.Kind == "ReplicationController":
 		return "DeploymentConfig " + config
 	case runsOnce[o.Kind]:
 		return fmt.Sprintf("the definition of %s %s: a run that has started keeps its resources", o.Kind, o.Name)
-	case m.Tool != "" && m.Tool != facts.OLM && (!m.Operator || strings.HasSuffix(o.Kind, "Set")):
+	case m.Tool != "" && m.Tool != facts.OLM && appliesOwner:
 		return fmt.Sprintf("the source from which %s applies %s %s", m.Tool, o.Kind, o.Name)
 	case meta.Labels["spark-role"] == "executor":
 		return "the Spark application's settings: its memory is spark.executor.memory plus spark.executor.memoryOverhead"

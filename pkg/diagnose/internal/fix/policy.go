@@ -12,14 +12,14 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// mostBounds is how many values of LimitRanges and ResourceQuotas one fix raises.
-const mostBounds = 6
+// maxRaisedBounds is how many values of LimitRanges and ResourceQuotas one fix raises.
+const maxRaisedBounds = 6
 
 // relaxed judges the fix again with each maximum that rejects it raised far enough. ok is false if that does not get it accepted.
 func (a adjuster) relaxed(first verdict) (v verdict, bounds []policy.Bound, ok bool) {
 	v = a.withRatio(first)
 	in, ns := first.intent, policiesOf(first.intent.pod)
-	for tries := 0; v.rejected != nil && v.rejected.Bound != nil && tries < mostBounds; tries++ {
+	for tries := 0; v.rejected != nil && v.rejected.Bound != nil && tries < maxRaisedBounds; tries++ {
 		b := *v.rejected.Bound
 		if i := slices.IndexFunc(bounds, b.Same); i >= 0 {
 			bounds[i].Needed = b.Needed
@@ -62,7 +62,8 @@ func (a adjuster) raisingPolicy(asked report.Remedy, first verdict) (r report.Re
 	mayEdit = len(obstacles) == 0
 	r.Summary = check.Sentences(fmt.Sprintf("First raise %s.", check.Join(changes)), check.Sentences(slices.Compact(obstacles)...), r.Summary)
 	// Pasted lines all run. If the first is forbidden, the rest must not remove a pod whose replacement is rejected.
-	if destructive := !v.oldStays || r.Steps.Effect() == change.Deletes; r.Steps.Runnable() && (!mayEdit || destructive && !permitted) {
+	destructive := !v.oldPodSurvives || r.Steps.Effect() == change.Deletes
+	if risksPod := destructive && !permitted; r.Steps.Runnable() && (!mayEdit || risksPod) {
 		r.Summary, r.Steps = check.Sentences(r.Summary, "Once that is in place, run this again for the command."), r.Steps.Manual()
 	}
 	if !mayEdit {
@@ -70,17 +71,17 @@ func (a adjuster) raisingPolicy(asked report.Remedy, first verdict) (r report.Re
 	}
 	r.Steps, r.Short = edits.Then(r.Steps), "raise the "+bounds[0].Kind
 	r.Warn(report.CautionSideEffect, fmt.Sprintf("The %s applies to the whole namespace: ask its owner first.", bounds[0].Kind))
-	r = v.recorded(r)
+	r = v.withCheck(r)
 	if r.Check.Outcome != report.NotChecked {
 		r.Check.Detail = check.Sentences(r.Check.Detail, "This assumes the raised "+bounds[0].Kind+".")
 	}
 	return r, mayEdit, true
 }
 
-// doubles reports whether a lowered fix still doubles the resource that a bound cut, which is worth trying before a
+// stillDoubles reports whether a lowered fix still doubles the resource that a bound cut, which is worth trying before a
 // namespace's policy is changed.
-func (v verdict) doubles(bound *policy.Violation) bool {
-	_, now, lowered := v.intent.raises(bound.Resource)
+func (v verdict) stillDoubles(bound *policy.Violation) bool {
+	_, now, lowered := v.intent.target(bound.Resource)
 	return lowered/2 >= now
 }
 

@@ -73,8 +73,8 @@ func copyOf(pod *corev1.Pod, name, node string, want change.Resources) (steps ch
 	return change.Copy(change.Pod(pod.Namespace, pod.Name), name, nil, spec), cautions
 }
 
-// keepsNode says whether a copy stays bound to the pod's node. The pod does not show whether it was bound by its author or by the
-// scheduler, so it stays if it can, and if it reads that node's files.
+// keepsNode reports whether a copy stays bound to the pod's node: if it fits there, or uses a hostPath. A pod does not show whether
+// its author or the scheduler bound it.
 func keepsNode(c *facts.Pod, copied *corev1.Pod) bool {
 	if slices.ContainsFunc(copied.Spec.Volumes, func(v corev1.Volume) bool { return v.HostPath != nil }) {
 		return true
@@ -83,7 +83,7 @@ func keepsNode(c *facts.Pod, copied *corev1.Pod) bool {
 	return known && len(facts.Filter(copied, fit)) == 0
 }
 
-// harmOfCopy says what a second pod would do beside this one, "" if nothing is known to go wrong.
+// harmOfCopy describes the conflict between this pod and a running copy, or returns "" if none is known.
 func harmOfCopy(pod *corev1.Pod) string {
 	if !facts.Active(pod) {
 		return ""
@@ -99,8 +99,8 @@ func harmOfCopy(pod *corev1.Pod) string {
 		ports = ports || slices.ContainsFunc(k.Ports, func(p corev1.ContainerPort) bool { return p.HostPort != 0 })
 	}
 	for _, v := range pod.Spec.Volumes {
-		own := v.EmptyDir != nil || v.Ephemeral != nil || v.ConfigMap != nil || v.Secret != nil || v.Projected != nil || v.DownwardAPI != nil || v.Image != nil
-		if !own && (writable[v.Name] || v.PersistentVolumeClaim != nil && !v.PersistentVolumeClaim.ReadOnly) {
+		writableClaim := v.PersistentVolumeClaim != nil && !v.PersistentVolumeClaim.ReadOnly
+		if !perPod(v) && (writable[v.Name] || writableClaim) {
 			return "would share volume " + v.Name
 		}
 	}
@@ -135,17 +135,20 @@ func (in intent) job(o *facts.Workload) plan {
 	if where := c.SourceOf(o); where != "" {
 		return plan{summary: in.pasteIn(where), steps: edit.InSource(), delivery: fromTemplate, applies: in.want}
 	}
-	if !in.newPod && c.Object.Spec.RestartPolicy == corev1.RestartPolicyOnFailure && in.notResized() == "" {
+	if !in.newPod && c.Object.Spec.RestartPolicy == corev1.RestartPolicyOnFailure && in.resizeBlocker() == "" {
 		p := in.resize()
 		p.summary += " This resizes only this pod: change the Job's manifest too."
 		return p
 	}
 	// A Job that completed is run again only for a pod that completed too, without a process that was killed.
 	lostProcess := c.Object.Status.Phase == corev1.PodSucceeded && !workload.HealthOf(c.Object).Well()
-	over := o.Job != nil && slices.ContainsFunc(o.Job.Status.Conditions, func(c batchv1.JobCondition) bool {
-		return (c.Type == batchv1.JobFailed || c.Type == batchv1.JobComplete && lostProcess) && c.Status == corev1.ConditionTrue
+	needsRerun := o.Job != nil && slices.ContainsFunc(o.Job.Status.Conditions, func(c batchv1.JobCondition) bool {
+		if c.Status != corev1.ConditionTrue {
+			return false
+		}
+		return c.Type == batchv1.JobFailed || (c.Type == batchv1.JobComplete && lostProcess)
 	})
-	if !over || o.Spec == nil || ptr.Deref(o.Job.Spec.ManualSelector, false) {
+	if !needsRerun || o.Spec == nil || ptr.Deref(o.Job.Spec.ManualSelector, false) {
 		return plan{summary: in.setIn("a new Job (the template of this one is immutable)"), steps: edit, delivery: fromTemplate, applies: in.want}
 	}
 	// The API server generates the selector and these labels, and rejects those of another Job.
@@ -174,4 +177,12 @@ func deletionCaution(deletes string, pod *corev1.Pod) report.Cautions {
 		return report.Warn(report.CautionDataLoss, deletes+" and its emptyDir data.")
 	}
 	return report.Warn(report.CautionRestart, deletes+".")
+}
+
+// perPod reports whether each pod gets its own instance of the volume.
+func perPod(v corev1.Volume) bool {
+	scratch := v.EmptyDir != nil || v.Ephemeral != nil
+	fromAPI := v.ConfigMap != nil || v.Secret != nil || v.DownwardAPI != nil
+	projected := fromAPI || v.Projected != nil || v.Image != nil
+	return scratch || projected
 }

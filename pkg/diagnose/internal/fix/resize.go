@@ -18,7 +18,7 @@ func (in intent) barePod() plan {
 	if in.newPod {
 		return in.recreateBare("")
 	}
-	if why := in.notResized(); why != "" {
+	if why := in.resizeBlocker(); why != "" {
 		return in.recreateBare(why)
 	}
 	return in.resize()
@@ -54,9 +54,9 @@ func differing(pod *corev1.Pod, want change.Resources) change.Resources {
 	return out
 }
 
-// notResized is why the API server or the kubelet rejects an in-place resize, "" if neither does
+// resizeBlocker is why the API server or the kubelet rejects an in-place resize, "" if neither does
 // (ValidatePodResize; podResizesAdmitHandler of kubelet 1.34 to 1.38).
-func (in intent) notResized() string {
+func (in intent) resizeBlocker() string {
 	c, want := in.pod, in.want
 	changed := facts.Merged(facts.Merged(want.Own.Requests, want.Own.Limits), facts.Merged(want.Pod.Requests, want.Pod.Limits))
 	_, cpu := changed[corev1.ResourceCPU]
@@ -79,23 +79,22 @@ func (in intent) notResized() string {
 		return "only CPU and memory can be resized"
 	case c.OnWindows():
 		return "Windows pods cannot be resized"
-	case !reportsResources(c) || beforeResize(c) || c.OnFargate():
+	case !reportsResources(c) || predatesResize(c) || c.OnFargate():
 		return "its node does not support in-place resize"
 	case k.Init && (!k.Sidecar || c.KubeletMinor() < 33):
 		return "an init container cannot be resized"
 	case c.Object.Spec.Resources != nil && c.Rules.Minor < 36:
 		return "pod-level resources cannot be resized"
-	case guaranteed && cpu && c.Config.CPUManagerPolicy == "static" && !c.Gate("InPlacePodVerticalScalingExclusiveCPUs"),
-		guaranteed && memory && c.Config.MemoryManagerPolicy == "Static" && !c.Gate("InPlacePodVerticalScalingExclusiveMemory"):
+	case guaranteed && cpu && cpusPinned(c), guaranteed && memory && memoryPinned(c):
 		return "the kubelet's static CPU or memory policy forbids a resize"
-	case mayNotResize(c):
+	case resizeForbidden(c):
 		return "your RBAC permissions do not include pods/resize"
 	}
 	resized := changedPod(c.Object, want)
 	if alloc.QOSClass(resized, c.Rules) != class {
 		return "a resize cannot change its QoS class"
 	}
-	if why := memoryNotResized(c, resized, want.Container); why != "" {
+	if why := memoryResizeBlocker(c, resized, want.Container); why != "" {
 		return why
 	}
 	if fit, known := c.FitOn(c.Node.Object, c.Object); known && facts.Grows(c.Object, resized) && len(fit.Insufficient(resized)) > 0 {
@@ -107,15 +106,16 @@ func (in intent) notResized() string {
 // minorWithoutMemoryDecrease is the only version that rejects a lower memory limit unless the container restarts for it.
 const minorWithoutMemoryDecrease = 33
 
-// memoryNotResized has the rules that hold unless the container's resizePolicy restarts it.
-func memoryNotResized(c *facts.Pod, resized *corev1.Pod, container string) string {
+// memoryResizeBlocker returns why a memory resize is rejected. These rules do not apply if resizePolicy restarts the container.
+func memoryResizeBlocker(c *facts.Pod, resized *corev1.Pod, container string) string {
 	old, now := facts.ContainerIn(&c.Object.Spec, container), facts.ContainerIn(&resized.Spec, container)
 	if old == nil || restartsOnResize(old, corev1.ResourceMemory) {
 		return ""
 	}
 	was, limit := old.Resources.Limits.Memory(), now.Resources.Limits.Memory()
+	tightened := !limit.IsZero() && (was.IsZero() || limit.Cmp(*was) < 0)
 	switch {
-	case c.ServerMinor() == minorWithoutMemoryDecrease && !limit.IsZero() && (was.IsZero() || limit.Cmp(*was) < 0):
+	case c.ServerMinor() == minorWithoutMemoryDecrease && tightened:
 		return "Kubernetes 1.33 cannot add or lower a memory limit in place"
 	case !old.Resources.Requests.Memory().Equal(*now.Resources.Requests.Memory()) && (c.MaySwap(old) || c.MaySwap(now)):
 		return "with LimitedSwap its memory request cannot be resized"
@@ -145,15 +145,30 @@ func reportsResources(c *facts.Pod) bool {
 	return true
 }
 
-// beforeResize says whether the kubelet is of a version without the resize subresource, or in which it is off by default and no
-// container shows otherwise.
-func beforeResize(c *facts.Pod) bool {
+// predatesResize reports whether the cluster is too old for in-place resize. In 1.32 it is off unless a container's status shows otherwise.
+func predatesResize(c *facts.Pod) bool {
 	v, err := version.ParseGeneric(c.Versions().Kubelet)
 	reported := slices.ContainsFunc(c.Object.Status.ContainerStatuses, func(s corev1.ContainerStatus) bool { return s.Resources != nil })
-	return c.ServerMinor() > 0 && c.ServerMinor() < 32 || err == nil && (v.Minor() < 32 || v.Minor() == 32 && !reported)
+	if server := c.ServerMinor(); server > 0 && server < 32 {
+		return true
+	}
+	if err != nil {
+		return false
+	}
+	return v.Minor() < 32 || (v.Minor() == 32 && !reported)
 }
 
-// mayNotResize: the built-in roles edit and admin do not have pods/resize in every version.
-func mayNotResize(c *facts.Pod) bool {
+// resizeForbidden reports whether RBAC denies pods/resize, which the roles edit and admin lack in some versions.
+func resizeForbidden(c *facts.Pod) bool {
 	return facts.AccessOf(c.Node).Allowed("patch", change.Pod(c.Object.Namespace, c.Object.Name), "resize") == facts.No
+}
+
+// cpusPinned reports whether the CPU Manager forbids a resize of a Guaranteed pod's CPUs.
+func cpusPinned(c *facts.Pod) bool {
+	return c.Config.CPUManagerPolicy == "static" && !c.Gate("InPlacePodVerticalScalingExclusiveCPUs")
+}
+
+// memoryPinned is [cpusPinned] for the Memory Manager.
+func memoryPinned(c *facts.Pod) bool {
+	return c.Config.MemoryManagerPolicy == "Static" && !c.Gate("InPlacePodVerticalScalingExclusiveMemory")
 }

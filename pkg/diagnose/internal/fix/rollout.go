@@ -23,7 +23,7 @@ type followUp struct {
 	// why explains the steps, and byHand replaces them in a fix without commands.
 	why, byHand string
 	cautions    report.Cautions
-	// cautionsByHand go with byHand, if those of the steps speak of a command.
+	// cautionsByHand go with byHand, if those of the steps refer to a command.
 	cautionsByHand report.Cautions
 }
 
@@ -69,7 +69,7 @@ func statefulSetRollout(c *facts.Pod, o *facts.Workload) followUp {
 	}
 	strategy := set.Spec.UpdateStrategy
 	if strategy.Type == appsv1.OnDeleteStatefulSetStrategyType {
-		return deleting("With updateStrategy OnDelete only a deleted pod is replaced.", blocking(c, o, 0, true)...)
+		return deleting("With updateStrategy OnDelete only a deleted pod is replaced.", blockingPods(c, o, 0, true)...)
 	}
 	var f followUp
 	index, partition := indexIn(set, c.Object), int32(0)
@@ -85,7 +85,7 @@ func statefulSetRollout(c *facts.Pod, o *facts.Workload) followUp {
 			cautions: report.Warn(report.CautionRestart, fmt.Sprintf("Lowering the partition to %d updates this pod and all above it.", index))}
 		partition = index
 	}
-	unready := blocking(c, o, partition, false)
+	unready := blockingPods(c, o, partition, false)
 	if len(unready) == 0 {
 		return f
 	}
@@ -100,12 +100,17 @@ func statefulSetRollout(c *facts.Pod, o *facts.Workload) followUp {
 	return followUp{f.steps.Then(d.steps), check.Sentences(f.why, d.why), check.Sentences(f.byHand, d.byHand), d.cautions.And(f.cautions), d.cautionsByHand.And(f.cautions)}
 }
 
-// blocking are the pods of a StatefulSet that are not ready, from an index on: each of them stops the rollout, and with
+// blockingPods are the pods of a StatefulSet that are not ready, from an index on: each of them stops the rollout, and with
 // OrderedReady the creation of the pods above it. With always, this pod is among them even if it is ready.
-func blocking(c *facts.Pod, o *facts.Workload, from int32, always bool) []*corev1.Pod {
+func blockingPods(c *facts.Pod, o *facts.Workload, from int32, always bool) []*corev1.Pod {
 	var out []*corev1.Pod
 	for _, p := range facts.ReplicasOf(c) {
-		if p == c.Object && (always || !facts.PodReady(p)) || !facts.PodReady(p) && (from == 0 || indexIn(o.StatefulSet, p) >= from) && p.DeletionTimestamp == nil {
+		inRollout := from == 0 || indexIn(o.StatefulSet, p) >= from
+		blocks := !facts.PodReady(p) && inRollout && p.DeletionTimestamp == nil
+		if p == c.Object {
+			blocks = always || !facts.PodReady(p)
+		}
+		if blocks {
 			out = append(out, p)
 		}
 	}
@@ -146,12 +151,14 @@ func stalled(c *facts.Pod, o *facts.Workload) (string, change.Steps) {
 // unchanged plans to recreate the pod as it is.
 func (in intent) unchanged() plan {
 	c := in.pod
-	switch o := facts.WorkloadOf(c); {
+	o := facts.WorkloadOf(c)
+	restartable := o != nil && slices.Contains([]string{"Deployment", "StatefulSet", "DaemonSet"}, o.Kind)
+	switch {
 	case facts.IsStatic(c.Object):
 		return plan{summary: check.Sentences(in.summary, MoveManifest(c.Object))}
 	case facts.IsBare(c.Object):
 		return in.recreateBare("")
-	case o != nil && in.allReplicas && slices.Contains([]string{"Deployment", "StatefulSet", "DaemonSet"}, o.Kind) && len(followUpOf(c, o).steps) == 0:
+	case restartable && in.allReplicas && len(followUpOf(c, o).steps) == 0:
 		return plan{summary: in.summary, steps: change.Rollout("restart", o.Object), delivery: byRollout}
 	}
 	d := deleting("", c.Object)

@@ -16,7 +16,8 @@ func (v *verdict) schedule(surge bool) {
 	c, o := v.intent.pod, facts.WorkloadOf(v.intent.pod)
 	perNode := o != nil && o.Kind == "DaemonSet"
 	bound := v.plan.delivery == inPlace || v.plan.node != "" || c.NamedNode() != ""
-	pinned := c.Node.Name != "" && (bound || perNode || v.result.Spec.NodeSelector[corev1.LabelHostname] != "")
+	oneNodeOnly := bound || perNode || v.result.Spec.NodeSelector[corev1.LabelHostname] != ""
+	pinned := c.Node.Name != "" && oneNodeOnly
 	replaced := []*corev1.Pod{c.Object}
 	if v.plan.delivery == byRollout && !perNode {
 		replaced = facts.ReplicasOf(c)
@@ -35,7 +36,7 @@ func (v *verdict) schedule(surge bool) {
 			continue
 		}
 		n, by := facts.Replicas(v.result, fit)
-		if by.ExcludesNode() || bound && by.Predicate == facts.InterPodAffinity {
+		if affinityIgnored := bound && by.Predicate == facts.InterPodAffinity; by.ExcludesNode() || affinityIgnored {
 			// The pod is on this node in spite of that, or its replacement bypasses the scheduler.
 			by = facts.Misfit{Predicate: facts.NodeResources}
 			n, by.Insufficient = fit.CapacityFor(v.result)
@@ -56,7 +57,7 @@ func (v *verdict) schedule(surge bool) {
 	}
 	switch {
 	case nearestNode == "":
-		v.lacks(notChecked(NodeUnreadable, "No node that could take the pod was read with its pods."))
+		v.recordUnchecked(notChecked(NodeUnreadable, "No node that could take the pod was read with its pods."))
 	case slots >= max(needed, 1):
 		v.passed = append(v.passed, report.CheckScheduler)
 	case pinned:

@@ -28,7 +28,7 @@ func (in intent) template(o *facts.Workload) plan {
 		return plan{summary: in.setIn(fmt.Sprintf("the configuration of the admission webhook that adds container %s, which is not in the template of %s", in.want.Container, o.Title())),
 			unchecked: notChecked(EditDoesNotApply, "The template of %s has no container %s.", o.Title(), in.want.Container)}
 	}
-	missing, has := in.against(o)
+	missing, has := in.diffTemplate(o)
 	if missing.Empty() {
 		return in.alreadyIn(o, has)
 	}
@@ -58,9 +58,9 @@ func (in intent) editTemplate(o *facts.Workload, edit change.Steps) plan {
 	return p
 }
 
-// against splits the change into what the template lacks, and what it has already. A value that goes further in the
+// diffTemplate splits the change into what the template lacks, and what it has already. A value that goes further in the
 // direction of the change counts as there, so that a fix never takes back an earlier one.
-func (in intent) against(o *facts.Workload) (missing change.Resources, has []string) {
+func (in intent) diffTemplate(o *facts.Workload) (missing change.Resources, has []string) {
 	c := in.pod
 	split := func(want, now, template corev1.ResourceList, kind string) corev1.ResourceList {
 		lacks := corev1.ResourceList{}
@@ -71,10 +71,11 @@ func (in intent) against(o *facts.Workload) (missing change.Resources, has []str
 			if set && q.Cmp(current) < 0 {
 				direction = -1
 			}
+			raisesLimit := set && kind == "limit" && direction > 0
 			switch written, ok := template[name]; {
 			case ok && written.Cmp(q)*direction >= 0:
 				has = append(has, fmt.Sprintf("a %s %s of %s", name, kind, &written))
-			case !ok && set && kind == "limit" && direction > 0 && c.Revision(o) == facts.OutdatedRevision && !c.DefaultLimit(in.want.Container, name):
+			case !ok && raisesLimit && in.limitDropped(o, name):
 				has = append(has, fmt.Sprintf("no %s limit", name))
 			default:
 				lacks[name] = q
@@ -124,33 +125,34 @@ func (in intent) alreadyIn(o *facts.Workload, has []string) plan {
 	if in.sameAsPod() {
 		return intent{pod: c, summary: in.summary, newPod: true}.unchanged()
 	}
-	said := fmt.Sprintf("%s already has %s.", o.Title(), check.Join(has))
+	alreadyFixed := fmt.Sprintf("%s already has %s.", o.Title(), check.Join(has))
 	switch {
 	case o.Kind == "CronJob":
-		return plan{summary: said + " Its next Job gets that.", delivery: fromTemplate}
+		return plan{summary: alreadyFixed + " Its next Job gets that.", delivery: fromTemplate}
 	case c.Ended():
-		return leftOver(c, said)
+		return leftOver(c, alreadyFixed)
 	case c.Revision(o) == facts.CurrentRevision:
-		return plan{summary: said + " The pod is of that revision, so an admission webhook or an in-place resize changed it: correct the value there.",
+		return plan{summary: alreadyFixed + " The pod is of that revision, so an admission webhook or an in-place resize changed it: correct the value there.",
 			steps: change.Get(change.Pod(c.Object.Namespace, c.Object.Name)).Flags("--show-managed-fields"), unchecked: notChecked(PodDiffersFromTemplate, "Something changes the pods of %s after the template.", o.Title())}
 	}
 	next := followUpOf(c, o)
 	if len(next.steps) > 0 {
-		return plan{summary: check.Sentences(said, next.why), cautions: next.cautions, steps: next.steps, delivery: byRollout}
+		return plan{summary: check.Sentences(alreadyFixed, next.why), cautions: next.cautions, steps: next.steps, delivery: byRollout}
 	}
 	why, look := stalled(c, o)
-	return plan{summary: check.Sentences(said, why), steps: look}
+	return plan{summary: check.Sentences(alreadyFixed, why), steps: look}
 }
 
 // sameAsPod reports whether the pod's spec has the values already, so that only a new pod is wanted.
 func (in intent) sameAsPod() bool {
 	spec := in.pod.Object.Spec.DeepCopy()
 	applyTo(spec, in.want)
-	return in.want.Volume == "" && len(in.want.Env) == 0 && !in.want.OfProbes() && equality.Semantic.DeepEqual(*spec, in.pod.Object.Spec)
+	onlyAmounts := in.want.Volume == "" && len(in.want.Env) == 0 && !in.want.OfProbes()
+	return onlyAmounts && equality.Semantic.DeepEqual(*spec, in.pod.Object.Spec)
 }
 
-func leftOver(c *facts.Pod, said string) plan {
-	return plan{summary: said + " This pod is left over from before: delete it.", cautions: report.Warn(report.CautionDataLoss, "Its logs are deleted with it."), steps: change.Delete(change.Pod(c.Object.Namespace, c.Object.Name))}
+func leftOver(c *facts.Pod, alreadyFixed string) plan {
+	return plan{summary: alreadyFixed + " This pod is left over from before: delete it.", cautions: report.Warn(report.CautionDataLoss, "Its logs are deleted with it."), steps: change.Delete(change.Pod(c.Object.Namespace, c.Object.Name))}
 }
 
 // newerReplica names the newest pod of the workload if it is of another revision and has the fix that an ended pod lacks.
@@ -170,4 +172,9 @@ func (in intent) newerReplica() string {
 		return newest.Name
 	}
 	return ""
+}
+
+// limitDropped reports whether a limit that the template lacks was removed by a newer revision, and not set by a LimitRange.
+func (in intent) limitDropped(o *facts.Workload, name corev1.ResourceName) bool {
+	return in.pod.Revision(o) == facts.OutdatedRevision && !in.pod.DefaultLimit(in.want.Container, name)
 }

@@ -69,14 +69,16 @@ func (st stored) withoutReplacedPods(fix, undo change.Steps) change.Steps {
 	rolled := map[change.Object]bool{}
 	for _, e := range fix.Edits() {
 		restores := func(step change.Step) bool { // nothing does if the template stays as it is
-			return len(step.Edits) > 0 && step.Edits[0].Object == e.Object || change.Rollout("undo", e.Object).Equal(change.Steps{step})
+			editsObject := len(step.Edits) > 0 && step.Edits[0].Object == e.Object
+			return editsObject || change.Rollout("undo", e.Object).Equal(change.Steps{step})
 		}
 		if e.RollsOut() && slices.ContainsFunc(undo, restores) {
 			rolled[e.Object] = true
 		}
 	}
 	return slices.DeleteFunc(undo, func(step change.Step) bool {
-		if len(rolled) == 0 || len(step.Edits) != 1 || step.Edits[0].Kind != "Pod" || step.Edits[0].Type != change.TypeMerge {
+		patchesPod := len(step.Edits) == 1 && step.Edits[0].Kind == "Pod" && step.Edits[0].Type == change.TypeMerge
+		if len(rolled) == 0 || !patchesPod {
 			return false
 		}
 		pod := facts.FindNamed(st.s.Pods, step.Edits[0].Namespace, step.Edits[0].Name)
@@ -108,7 +110,7 @@ func (st stored) kubeletConfig(node string) ([]byte, error) {
 	return data, err
 }
 
-// Exact knows what the collector keeps. It also holds for saved files, which it cannot tell from collected ones.
+// Exact reports whether a stored value is complete, judging by what the collector keeps. Saved files are treated like collected ones.
 func (st stored) Exact(o change.Object, path []string, value any) bool {
 	field, parent := path[len(path)-1], ""
 	if len(path) > 1 {
@@ -125,25 +127,26 @@ func (st stored) Exact(o change.Object, path []string, value any) bool {
 	case parent == "annotations" && value == nil:
 		return allowlist.KeepsAnnotation(field)
 	case parent == "env" && field == "value": // of several options, some may be dropped or in another order
-		return isText && text != "" && !strings.ContainsAny(text, " ,") && !strings.Contains(text, program.Omitted) && whole(value)
+		singleOption := isText && text != "" && !strings.ContainsAny(text, " ,")
+		return singleOption && !strings.Contains(text, program.Omitted) && unredacted(value)
 	case field == "command", field == "args", parent == "httpGet":
 		return false
 	case value == nil:
 		return field != "template"
 	}
-	return whole(map[string]any{field: value})
+	return unredacted(map[string]any{field: value})
 }
 
-// whole reports whether nothing in a value can have been masked or reduced.
-func whole(value any) bool {
+// unredacted reports whether nothing in a value can have been masked or reduced.
+func unredacted(value any) bool {
 	switch v := value.(type) {
 	case string:
 		return !strings.Contains(v, mask.Masked)
 	case []any:
-		return !slices.ContainsFunc(v, func(item any) bool { return !whole(item) })
+		return !slices.ContainsFunc(v, func(item any) bool { return !unredacted(item) })
 	case map[string]any:
 		for field, below := range v {
-			if allowlist.Reduces(field) || !whole(below) {
+			if allowlist.Reduces(field) || !unredacted(below) {
 				return false
 			}
 		}
@@ -165,7 +168,7 @@ func (st stored) hasPodSpec(o change.Object) bool {
 	return false
 }
 
-// Refuses has the rules of ValidatePodResize that allow a resize in one direction only.
+// Refuses returns why ValidatePodResize would reject the inverse of a resize, or "".
 func (st stored) Refuses(edit, inverse change.Edit) string {
 	if edit.Subresource != "resize" {
 		return ""

@@ -8,8 +8,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 )
 
-// changeOfMachine says how the pod of a virtual machine comes to a change. KubeVirt computes its resources: those of
-// container compute from the guest's, those of the others from its own configuration. An instance cannot be changed.
+// changeOfMachine describes how to change a KubeVirt pod's resources. KubeVirt derives those of container compute from the guest,
+// and those of the others from its own configuration. A running instance is immutable.
 func changeOfMachine(machine string, in change.Resources, summary string) string {
 	if in.Container != "compute" {
 		return fmt.Sprintf("Set %s in supportContainerResources of the KubeVirt object, and restart machine %s. %s", in, machine, summary)

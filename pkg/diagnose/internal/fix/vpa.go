@@ -69,7 +69,8 @@ func vpaOf(c *facts.Pod, container string) *vpa {
 	}
 	v.spec = object.Spec
 	for _, entry := range v.spec.ResourcePolicy.ContainerPolicies {
-		if p := decodeVPAPolicy(entry); p.ContainerName == container || p.ContainerName == "*" && v.policy.ContainerName == "" {
+		p := decodeVPAPolicy(entry)
+		if fallback := p.ContainerName == "*" && v.policy.ContainerName == ""; fallback || p.ContainerName == container {
 			v.policy = p
 		}
 	}
@@ -93,7 +94,9 @@ func (v *vpa) bounds(name corev1.ResourceName, now, request resource.Quantity) [
 		moved, opposite, bound, direction = "maxAllowed", "minAllowed", v.policy.MinAllowed, -1
 	}
 	q, set := bound[name]
-	if set && request.Cmp(q) == direction || v.spec == nil && slices.Contains(v.notes, string(name)+" capped to "+opposite) {
+	crossesBound := set && request.Cmp(q) == direction
+	cappedByUnreadBound := v.spec == nil && slices.Contains(v.notes, string(name)+" capped to "+opposite)
+	if crossesBound || cappedByUnreadBound {
 		return []string{moved, opposite}
 	}
 	return []string{moved}
@@ -132,8 +135,9 @@ func (in intent) autoscaled(o *facts.Workload) (p plan, ok bool) {
 	for _, name := range slices.Sorted(maps.Keys(facts.Merged(want.Requests, want.Limits))) {
 		now, limit, request := k.Resources.Requests[name], k.Resources.Limits[name], want.Requests[name]
 		setsRequest, setsLimit := v.controls(name)
+		scalesLimit := setsLimit && !limit.IsZero() && !now.IsZero()
 		switch wanted, limited := want.Limits[name]; {
-		case limited && setsLimit && !limit.IsZero() && !now.IsZero():
+		case limited && scalesLimit:
 			request = facts.RoundedUp(name, now.AsApproximateFloat64()*wanted.AsApproximateFloat64()/limit.AsApproximateFloat64())
 		case limited && !wanted.Equal(limit), !setsRequest, request.IsZero(): // no request moves a limit that is the template's
 			continue

@@ -13,7 +13,7 @@ import (
 // shell needs a pod to delete it, and the kubelet's old settings to run the pod.
 func DeleteForPolicy(n *managers.Node, file string) []report.Remedy {
 	if steps := DeleteByPod(n.Node, file); steps != nil {
-		if _, up, known := n.Ready(); known && !up {
+		if kubeletDown(n) {
 			return []report.Remedy{{
 				Summary:  "Restore the old policy so that the kubelet starts. Then delete the checkpoint from a pod (the node has no shell) and set the new policy.",
 				Steps:    steps,
@@ -24,13 +24,14 @@ func DeleteForPolicy(n *managers.Node, file string) []report.Remedy {
 	return DrainAndDelete(n, file)
 }
 
+// DrainAndDelete is the fix for a checkpoint that the kubelet rejects.
 func DrainAndDelete(n *managers.Node, file string) []report.Remedy {
 	keep := "keep CPUs that the kubelet can then assign to other pods"
 	if file == "/"+facts.MemoryStatePath {
 		keep = "stay on NUMA nodes whose memory the kubelet can then allocate to other pods"
 	}
 	at := "/" + n.OnNode(strings.TrimPrefix(file, "/"))
-	if _, up, known := n.Ready(); known && !up && len(n.Supposed) == 0 {
+	if kubeletDown(n) && len(n.Supposed) == 0 {
 		cautions := report.Warn(report.CautionPrecondition, fmt.Sprintf("Running containers %s, so delete their pods afterwards. A reboot avoids this.", keep))
 		if file != "/"+facts.CPUStatePath && file != "/"+facts.MemoryStatePath {
 			cautions = report.Warn(report.CautionDataLoss, "In-place resizes recorded in the checkpoint are lost.")
@@ -45,4 +46,9 @@ func DrainAndDelete(n *managers.Node, file string) []report.Remedy {
 	r := Drain(n.Node, fmt.Sprintf("Drain the node, delete %s on it, and restart the kubelet.", at), "Without a drain, running containers "+keep+".")
 	r.Steps = r.Steps.Destructive(ReadFile(n.Node, at))
 	return []report.Remedy{r}
+}
+
+func kubeletDown(n *managers.Node) bool {
+	_, up, known := n.Ready()
+	return known && !up
 }

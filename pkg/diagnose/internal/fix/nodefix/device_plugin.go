@@ -8,8 +8,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// SeeDevicePlugin leads to the device plugin of a resource: it says which device is not
-// healthy, and why.
+// SeeDevicePlugin reads the log of a resource's device plugin, or lists the node's pods if the plugin is not found.
 func SeeDevicePlugin(node string, pods []corev1.Pod, name corev1.ResourceName) report.Remedy {
 	r := report.Remedy{Summary: "Check the device plugin's log for the unhealthy device. If it names none, restart the plugin."}
 	if p := facts.DevicePlugin(pods, name); p != nil {

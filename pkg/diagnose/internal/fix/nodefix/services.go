@@ -76,7 +76,7 @@ func ReadKubeletLog(n *facts.Node) change.Steps {
 	return Shell(n, change.Reads, fmt.Sprintf("journalctl -u %s -n 50 --no-pager", n.KubeletUnit()))
 }
 
-// ReadKills is the command that shows what the kernel of a node says of its OOM kills.
+// ReadKills is the command that shows the kernel's OOM kill reports.
 func ReadKills(n *facts.Node) change.Steps {
 	const reports = " | sed -n /oom-killer/,/Killed/p"
 	if n.IsTalos() {
@@ -85,7 +85,7 @@ func ReadKills(n *facts.Node) change.Steps {
 	return Shell(n, change.Reads, "dmesg -T"+reports)
 }
 
-// LastBoot is the command that shows the end of the kernel's log of the boot before this one.
+// LastBoot is the command that shows the end of the previous boot's kernel log.
 func LastBoot(n *facts.Node) change.Steps {
 	if n.IsTalos() {
 		return talosctl(n, change.Reads, "dmesg")
@@ -128,22 +128,22 @@ func expandPlaceholders(n *facts.Node, template string) string {
 	return strings.NewReplacer(
 		"{kubeletConfig}", settings,
 		"{restartRuntime}", restart,
-		"{renewCredentials}", cmp.Or(joinsAgain(n), "Generate a new kubelet.conf on a control plane node, and copy it to /etc/kubernetes on this node"),
-		"{rejoin}", cmp.Or(joinsAgain(n), "Join the node to the cluster again"),
+		"{renewCredentials}", cmp.Or(rejoinAdvice(n), "Generate a new kubelet.conf on a control plane node, and copy it to /etc/kubernetes on this node"),
+		"{rejoin}", cmp.Or(rejoinAdvice(n), "Join the node to the cluster again"),
 	).Replace(template)
 }
 
-// RenewsCredentials is the step for a kubelet whose certificate the cluster does not take: kubeadm writes another, and other
-// distributions have their own ways, after which the kubelet starts again.
+// RenewsCredentials is the fix for a kubelet certificate that the API server rejects. kubeadm issues a new one; other
+// distributions renew it themselves and only need a kubelet restart.
 func RenewsCredentials(n *facts.Node) report.Remedy {
-	if joinsAgain(n) != "" {
+	if rejoinAdvice(n) != "" {
 		return RestartsKubelet(n)
 	}
 	return report.Remedy{Steps: change.Run(change.Modifies, "kubeadm", "kubeconfig", "user", "--org", "system:nodes", "--client-name", "system:node:"+n.Name).To("kubelet.conf").Irreversible("A certificate cannot be revoked.")}
 }
 
-// joinsAgain is how a node gets new credentials where nobody runs kubeadm join.
-func joinsAgain(n *facts.Node) string {
+// rejoinAdvice describes how a node that kubeadm does not manage gets new credentials.
+func rejoinAdvice(n *facts.Node) string {
 	if n.Described() == nil {
 		return ""
 	}

@@ -19,45 +19,45 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// anew is what the managers answer to a pod that is deleted and made again, while the others of its node keep what they have.
-type anew struct {
+// recreation is the resource managers' verdict on a pod that is recreated while the other pods keep their assignments.
+type recreation struct {
 	admitted bool
-	parts    []string // what it gets, or why it is refused
+	parts    []string // its assignments, or the reason of the rejection
 }
 
-func (a anew) text() string { return strings.Join(a.parts, "; ") }
+func (a recreation) text() string { return strings.Join(a.parts, "; ") }
 
-// without is the text but for the parts that another has too.
-func (a anew) without(other anew) string {
+// without returns the parts of the verdict that the other one lacks.
+func (a recreation) without(other recreation) string {
 	parts := slices.DeleteFunc(slices.Clone(a.parts), func(part string) bool { return slices.Contains(other.parts, part) })
 	return cmp.Or(strings.Join(parts, "; "), "less")
 }
 
-// madeAnew asks it of one pod. ok is false where it cannot be told, or where no more may be run.
-func madeAnew(m managers.ReplayInput, pod node.Pod) (a anew, ok bool) {
+// replayRecreation replays the recreation of one pod. ok is false if the replay fails or its budget is spent.
+func replayRecreation(m managers.ReplayInput, pod node.Pod) (a recreation, ok bool) {
 	if !m.Budget.Spend(m.Config) {
-		return anew{}, false
+		return recreation{}, false
 	}
 	nd, err := m.Start()
 	if err != nil {
-		return anew{}, false
+		return recreation{}, false
 	}
 	nd.Remove(string(pod.UID))
 	if err := nd.Collect(); err != nil {
-		return anew{}, false
+		return recreation{}, false
 	}
 	result, err := nd.Admit(pod, nil)
 	switch {
 	case err != nil:
-		return anew{parts: []string{err.Error()}}, true
+		return recreation{parts: []string{err.Error()}}, true
 	case !result.Admit:
-		return anew{parts: []string{result.Reason}}, true
+		return recreation{parts: []string{result.Reason}}, true
 	}
-	return anew{true, given(nd, nd.Requests(string(pod.UID)))}, true
+	return recreation{true, assignments(nd, nd.Requests(string(pod.UID)))}, true
 }
 
-// given is what a pod got: "app CPUs 2-3; app memory of NUMA node 0".
-func given(nd *node.Node, p *alloc.PodRequests) []string {
+// assignments lists a pod's assignments: "app CPUs 2-3", "app memory on NUMA node 0".
+func assignments(nd *node.Node, p *alloc.PodRequests) []string {
 	var parts []string
 	for _, c := range p.Containers {
 		if set, own := nd.CPU.Get(p.UID, c.Name); own {
@@ -77,17 +77,17 @@ func given(nd *node.Node, p *alloc.PodRequests) []string {
 	return parts
 }
 
-// anewChange is a pod to which two kubelets would answer otherwise.
-type anewChange struct {
+// recreationChange is a pod that the current and the simulated kubelet would treat differently when it is recreated.
+type recreationChange struct {
 	pod           *corev1.Pod
-	before, after anew
+	before, after recreation
 }
 
-func (c anewChange) name() string { return c.pod.Namespace + "/" + c.pod.Name }
+func (c recreationChange) name() string { return c.pod.Namespace + "/" + c.pod.Name }
 
-// anewChanges compares the answers of the node's kubelet with those of a supposed one, on the same checkpoints. Pods that a restart
-// refuses are left out: they are made anew at once. all is false where some could not be told.
-func (n *nodeView) anewChanges(supposed *nodeView, refused []readmit) (changes []anewChange, all bool) {
+// recreationChanges compares the current kubelet with a simulated one, on the same checkpoints. It skips pods that the restart rejects,
+// which are recreated at once. all is false if some pods could not be replayed.
+func (n *nodeView) recreationChanges(supposed *nodeView, refused []readmit) (changes []recreationChange, all bool) {
 	now, err := n.managers.ReplayInput()
 	if err != nil {
 		return nil, false
@@ -105,23 +105,23 @@ func (n *nodeView) anewChanges(supposed *nodeView, refused []readmit) (changes [
 			all = false
 			continue
 		}
-		before, ok := madeAnew(now, p)
-		after, okAfter := madeAnew(then, p)
+		before, ok := replayRecreation(now, p)
+		after, okAfter := replayRecreation(then, p)
 		if !ok || !okAfter {
 			all = false
 			continue
 		}
 		if !slices.Equal(before.parts, after.parts) && (before.admitted || after.admitted) {
-			changes = append(changes, anewChange{p.Pod, before, after})
+			changes = append(changes, recreationChange{p.Pod, before, after})
 		}
 	}
 	supposed.managers.NoteCut(now.Budget.WasCut() || then.Budget.WasCut(), "recreated pods", "the placement that each pod would get if recreated")
 	return changes, all
 }
 
-// recreatedOtherwise speaks of pods that keep what they have at the restart, and are refused or placed otherwise once they are made anew.
-func (n *nodeView) recreatedOtherwise(changes []anewChange, supposed string) []report.Finding {
-	var refused, moved []anewChange
+// recreatedOtherwise reports pods that keep their assignments at the restart, but are rejected or placed differently once recreated.
+func (n *nodeView) recreatedOtherwise(changes []recreationChange, supposed string) []report.Finding {
+	var refused, moved []recreationChange
 	for _, c := range changes {
 		switch {
 		case c.before.admitted && !c.after.admitted:
@@ -130,8 +130,8 @@ func (n *nodeView) recreatedOtherwise(changes []anewChange, supposed string) []r
 			moved = append(moved, c)
 		}
 	}
-	told := append(slices.Clone(refused), moved...)
-	if len(told) == 0 {
+	affected := append(slices.Clone(refused), moved...)
+	if len(affected) == 0 {
 		return nil
 	}
 	var texts []string
@@ -148,12 +148,12 @@ func (n *nodeView) recreatedOtherwise(changes []anewChange, supposed string) []r
 	if len(refused) == 0 {
 		f.Severity, f.Reason = report.Info, "WouldMove"
 	}
-	for _, c := range told {
+	for _, c := range affected {
 		text := fmt.Sprintf("%s instead of %s", c.after.without(c.before), c.before.without(c.after))
 		if !c.after.admitted {
 			text = "rejected: " + c.after.text()
 		}
-		if len(f.Figures) < mostFigures {
+		if len(f.Figures) < maxFigures {
 			f.Figures = append(f.Figures, report.Figure{Name: "pod", Text: c.name() + ": " + text})
 		}
 		f.Because = append(f.Because, report.Evidence{Source: "api:pods/" + c.name(), Field: "replayed answer", Value: check.Clip(c.after.text()),
@@ -174,8 +174,8 @@ func (n *nodeView) switchedGates(supposed *nodeView) []report.Evidence {
 	before, after := n.Config.Gates(n.Rules.Minor), supposed.Config.Gates(supposed.Rules.Minor)
 	var out []report.Evidence
 	for _, name := range slices.Sorted(maps.Keys(after)) {
-		was, had := before[name]
-		if is := after[name]; had && was != is {
+		was, existed := before[name]
+		if is := after[name]; existed && was != is {
 			value := map[bool]string{true: "on", false: "off"}
 			out = append(out, supposed.ConfigEvidence("featureGates."+name, value[is], fmt.Sprintf("by default in 1.%d; %s in 1.%d", supposed.Rules.Minor, value[was], n.Rules.Minor)))
 		}

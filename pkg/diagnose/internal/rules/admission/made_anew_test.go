@@ -28,7 +28,7 @@ func TestAnewChanges(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		found, all := n.anewChanges(supposed, nil)
+		found, all := n.recreationChanges(supposed, nil)
 		if !all {
 			t.Errorf("%s: not all pods were asked about", set)
 		}
@@ -49,21 +49,21 @@ func TestAnewChanges(t *testing.T) {
 
 func TestRecreatedOtherwise(t *testing.T) {
 	n := read(bundletest.Recorded("smt2-k612/bundle", "shop", "frac")(t).Open(), "smt2", time.Time{})
-	change := func(name string, before, after anew) anewChange {
+	change := func(name string, before, after anew) recreationChange {
 		p := &corev1.Pod{}
 		p.Namespace, p.Name = "ns", name
-		return anewChange{p, before, after}
+		return recreationChange{p, before, after}
 	}
 	moved := change("moved", anew{true, []string{"app CPUs 1-2"}}, anew{true, []string{"app CPUs 1,3"}})
 	refused := change("refused", anew{true, []string{"app CPUs 1-2"}}, anew{parts: []string{"OutOfcpu"}})
 	admitted := change("admitted", anew{parts: []string{"OutOfcpu"}}, anew{true, []string{"app CPUs 1-2"}})
 	for _, c := range []struct {
-		changes  []anewChange
+		changes  []recreationChange
 		severity report.Severity
 		headline string
 	}{
-		{[]anewChange{moved}, report.Info, "1 pod would get different CPUs or memory when recreated with these settings"},
-		{[]anewChange{moved, refused}, report.Warning, "1 pod would be rejected when recreated with these settings"},
+		{[]recreationChange{moved}, report.Info, "1 pod would get different CPUs or memory when recreated with these settings"},
+		{[]recreationChange{moved, refused}, report.Warning, "1 pod would be rejected when recreated with these settings"},
 	} {
 		f := n.recreatedOtherwise(c.changes, "kubeletVersion=1.38")[0]
 		if f.Severity != c.severity || f.Headline != c.headline || len(f.Figures) != len(c.changes) || (len(f.Remedies) > 0) != (c.severity == report.Warning) {
@@ -73,7 +73,7 @@ func TestRecreatedOtherwise(t *testing.T) {
 			t.Error(wrong)
 		}
 	}
-	if f := n.recreatedOtherwise([]anewChange{admitted}, "kubeletVersion=1.38"); f != nil {
+	if f := n.recreatedOtherwise([]recreationChange{admitted}, "kubeletVersion=1.38"); f != nil {
 		t.Errorf("a pod that only gains is told of: %+v", f)
 	}
 }

@@ -160,7 +160,7 @@ func readmissionRefused(c *podView) []report.Finding {
 		state := c.host.deviceState(d)
 		f.Reason, f.Key = d.cause, string(d.resource)
 		var why string
-		f.Headline, why = c.deviceWords(d, state, true)
+		f.Headline, why = c.describeDeviceRejection(d, state, true)
 		f.Summary = fmt.Sprintf("The kubelet on %s restarted and rejected a pod that it had admitted before: %s.", c.Node.Name, why)
 		f.Remedies = c.deviceRemedies(d, state)
 		return []report.Finding{f}

@@ -34,7 +34,7 @@ func (c *podView) candidates() []candidate {
 	}
 	_, restarted, _ := c.refusedAgain()
 	switch failure := facts.ManagerError(words); {
-	case failure == facts.InsufficientCPUs && (restarted || len(c.endedBefore()) > 0), failure == facts.InsufficientMemory && restarted:
+	case failure == facts.InsufficientCPUs && (restarted || len(c.justTerminated()) > 0), failure == facts.InsufficientMemory && restarted:
 		return []candidate{{c.afresh(), pod}} // what it lacked has been released since
 	}
 	return nil

@@ -31,26 +31,26 @@ var (
 	devicePluginErrors  = signatures.Load("device-plugin")
 )
 
-// deviceRefusal is what the kubelet said of a device that a pod did not get.
+// deviceRefusal is the kubelet's message about a device that it could not allocate, parsed.
 type deviceRefusal struct {
 	cause    report.Reason
 	shortFix string
-	// resource is "" where neither the words nor the pod's limits tell it.
+	// resource is "" if neither the message nor the pod's limits identify it.
 	resource    corev1.ResourceName
 	asked, free int64
-	says        string // the plugin's own words
+	pluginError string
 }
 
-// deviceRefused reads a refusal's message; false where it does not speak of devices.
+// deviceRefused parses a rejection's message. It returns false if the message is not about devices.
 func deviceRefused(pod *corev1.Pod) (deviceRefusal, bool) {
 	words := strings.TrimSuffix(strings.TrimSuffix(pod.Status.Message, "."), ", which is unexpected")
 	if s, ok := ReadShortage(words); ok {
-		// The fit check counts what the node tells of: 0 until its device plugin has spoken.
+		// The fit check uses the node's allocatable, which is 0 until the device plugin registers.
 		d := deviceRefusal{cause: devicesAbsent, shortFix: "check the device plugin", resource: corev1.ResourceName(s.Resource), asked: int64(s.Requested)}
 		return d, facts.IsDevice(d.resource) && s.Capacity == 0
 	}
 	m, ok := deviceManagerErrors.Match(words)
-	d := deviceRefusal{cause: m.Reason, shortFix: m.ShortFix, resource: corev1.ResourceName(m.Key), says: m.Values["error"]}
+	d := deviceRefusal{cause: m.Reason, shortFix: m.ShortFix, resource: corev1.ResourceName(m.Key), pluginError: m.Values["error"]}
 	if d.cause == devicesTaken {
 		d.asked, _ = strconv.ParseInt(m.Values["requested"], 10, 64)
 		d.free, _ = strconv.ParseInt(m.Values["available"], 10, 64)
@@ -66,8 +66,7 @@ func deviceRefused(pod *corev1.Pod) (deviceRefusal, bool) {
 	return d, ok
 }
 
-// devicesOf is how many devices of each resource a pod asks for: those of its containers
-// together, or of the init container that asks for most.
+// devicesOf counts the devices that a pod requests: the sum over its containers, or the largest init container's request if that is more.
 func devicesOf(pod *corev1.Pod) map[corev1.ResourceName]int64 {
 	out := map[corev1.ResourceName]int64{}
 	for i := range pod.Spec.Containers {
@@ -90,7 +89,7 @@ func devicesOf(pod *corev1.Pod) map[corev1.ResourceName]int64 {
 // device names the resource.
 func (d deviceRefusal) device() string { return cmp.Or(string(d.resource), "a device") }
 
-// deviceState is what a node tells of a resource's devices now.
+// deviceState is the current state of one device resource on a node.
 type deviceState struct {
 	known             bool
 	allocatable, held int64 // held: by the active pods' limits
@@ -127,16 +126,15 @@ func (n *nodeView) holdersOf(resource corev1.ResourceName) []string {
 	return out
 }
 
-// enough says whether the node has as many free by now as the pod asks for.
+// enough reports whether the node now has as many free devices as the pod requests.
 func (s deviceState) enough(d deviceRefusal) bool {
 	return s.known && d.asked > 0 && s.allocatable-s.held >= d.asked
 }
 
-// deviceFinding explains a refusal for want of a device. again: a restart of the kubelet
-// refused a pod that it had admitted before.
+// deviceFinding explains a rejection for lack of a device. again means that a restarted kubelet rejected a pod it had admitted.
 func (c *podView) deviceFinding(d deviceRefusal, again bool) report.Finding {
 	state := c.host.deviceState(d)
-	headline, why := c.deviceWords(d, state, again)
+	headline, why := c.describeDeviceRejection(d, state, again)
 	f := report.NewFinding(report.RefusalUnexplained, report.Proven, c.Subject(""),
 		fmt.Sprintf("The kubelet on %s rejected the pod (%s): %s.", c.Node.Name, c.Object.Status.Reason, why))
 	f.Reason, f.Key, f.ShortFix, f.Headline = d.cause, string(d.resource), d.shortFix, headline
@@ -151,13 +149,13 @@ func (c *podView) deviceFinding(d deviceRefusal, again bool) report.Finding {
 		f.Figures = []report.Figure{{Name: "used by", Text: text}}
 	}
 	if d.cause == devicesTaken {
-		c.ownScheduler(&f)
+		c.noteCustomScheduler(&f)
 	}
 	if d.cause == devicesAbsent && state.enough(d) {
 		f.Figures = []report.Figure{{Name: "note", Text: fmt.Sprintf("the node now has %d; the device plugin had probably not registered yet", state.allocatable)}}
 	}
-	if d.says != "" {
-		f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(d.says))}
+	if d.pluginError != "" {
+		f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(d.pluginError))}
 	}
 	if state.unhealthy > 0 {
 		f.Figures = append(f.Figures, report.Figure{Name: "unhealthy", Text: fmt.Sprintf("%d of the node's %d, according to the device plugin", state.unhealthy, state.unhealthy+state.allocatable)})
@@ -179,8 +177,8 @@ func (c *podView) deviceFinding(d deviceRefusal, again bool) report.Finding {
 	return f
 }
 
-// deviceWords are the headline of a refusal for want of a device, and its reason.
-func (c *podView) deviceWords(d deviceRefusal, s deviceState, again bool) (headline, why string) {
+// describeDeviceRejection returns the headline and the explanation of a rejection for lack of a device.
+func (c *podView) describeDeviceRejection(d deviceRefusal, s deviceState, again bool) (headline, why string) {
 	device, node := d.device(), c.Node.Name
 	switch d.cause {
 	case devicesTaken:
@@ -199,7 +197,7 @@ func (c *podView) deviceWords(d deviceRefusal, s deviceState, again bool) (headl
 			headline = fmt.Sprintf("the kubelet on %s restarted before %s was registered", node, device)
 			why += "; after a restart the kubelet readmits pods immediately, in any order, without waiting for device plugins"
 		}
-		if s.known && s.allocatable == 0 && s.unhealthy > 0 && again {
+		if noneHealthy := s.known && s.allocatable == 0 && s.unhealthy > 0; noneHealthy && again {
 			headline = check.Headline(fmt.Sprintf("none of %d %s is healthy after a kubelet restart", s.unhealthy, device))
 		}
 	case devicePluginGone:
@@ -228,16 +226,19 @@ func (c *podView) successor() *corev1.Pod {
 	}
 	for i := range c.Pods {
 		p := &c.Pods[i]
-		if o := metav1.GetControllerOf(p); o != nil && o.UID == owner.UID && p.Status.Phase == corev1.PodRunning && len(devicesOf(p)) > 0 && p.CreationTimestamp.After(c.Object.CreationTimestamp.Time) {
+		if o := metav1.GetControllerOf(p); o == nil || o.UID != owner.UID {
+			continue
+		}
+		if p.Status.Phase == corev1.PodRunning && len(devicesOf(p)) > 0 && p.CreationTimestamp.After(c.Object.CreationTimestamp.Time) {
 			return p
 		}
 	}
 	return nil
 }
 
-// deviceRemedies mend the node's devices, or make the pod anew where they are there.
+// deviceRemedies repair the node's devices, or recreate the pod if they are available now.
 func (c *podView) deviceRemedies(d deviceRefusal, s deviceState) []report.Remedy {
-	anew := c.afresh()
+	recreate := c.afresh()
 	if c.successor() != nil {
 		return []report.Remedy{{Summary: "Delete the failed pods. The kubelet does not retry them.",
 			Steps:    deleteFailedPods(c.Object.Namespace, c.Node.Name),
@@ -248,12 +249,12 @@ func (c *podView) deviceRemedies(d deviceRefusal, s deviceState) []report.Remedy
 	case d.cause == devicesAbsent && named && d.asked == 0:
 		return []report.Remedy{{Summary: fmt.Sprintf("Remove %s: 0 from the pod's resources. The kubelet requires a healthy device even for a request of 0.", d.resource)}}
 	case d.cause == devicesAbsent && s.enough(d):
-		anew.Effect = fmt.Sprintf("The node now has %d %s.", s.allocatable, d.device())
-		return []report.Remedy{anew}
+		recreate.Effect = fmt.Sprintf("The node now has %d %s.", s.allocatable, d.device())
+		return []report.Remedy{recreate}
 	case s.unhealthy > 0:
 	case d.cause == devicesTaken && s.enough(d) && c.PodsErr == nil:
-		anew.Summary += " If new pods are also rejected, read the device plugin's log, then restart the kubelet."
-		return []report.Remedy{anew, {
+		recreate.Summary += " If new pods are also rejected, read the device plugin's log, then restart the kubelet."
+		return []report.Remedy{recreate, {
 			Summary: "Recreate the pod. If new pods are also rejected, restart the kubelet to release devices of deleted pods.",
 			Steps:   nodefix.RestartKubelet(c.Pod.Node), Effect: "Running pods keep running, and the kubelet readmits them.",
 		}}
@@ -261,7 +262,7 @@ func (c *podView) deviceRemedies(d deviceRefusal, s deviceState) []report.Remedy
 		return []report.Remedy{c.elsewhere(makeRoom)}
 	}
 	look := report.Remedy{Summary: "Read the device plugin's log, fix or restart the plugin, then recreate the pod."}
-	if devicePluginErrors.Is(d.says, "SchedulerMismatch") {
+	if devicePluginErrors.Is(d.pluginError, "SchedulerMismatch") {
 		look.Summary += " The plugin seems to disagree with its scheduler, so check the pod's schedulerName."
 	}
 	look.Steps = nodefix.SeeDevicePlugin(c.Node.Name, c.Pods, d.resource).Steps
@@ -269,13 +270,14 @@ func (c *podView) deviceRemedies(d deviceRefusal, s deviceState) []report.Remedy
 	if c.host.cordoned(c.Node.Name) {
 		return []report.Remedy{look}
 	}
-	if devicePluginErrors.Is(d.says, "DeviceBroken") || d.cause == devicesTaken || s.unhealthy > 0 && s.allocatable > 0 {
+	partlyUnhealthy := s.unhealthy > 0 && s.allocatable > 0
+	if devicePluginErrors.Is(d.pluginError, "DeviceBroken") || d.cause == devicesTaken || partlyUnhealthy {
 		return []report.Remedy{cordon, look}
 	}
 	return []report.Remedy{look, cordon}
 }
 
-// cordoned says whether this is the node of that name, and takes no new pods.
+// cordoned reports whether this node has the given name and is unschedulable.
 func (n *nodeView) cordoned(name string) bool {
 	return n.Name == name && n.Object != nil && n.Object.Spec.Unschedulable
 }

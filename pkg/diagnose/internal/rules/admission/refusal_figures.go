@@ -12,11 +12,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// mostFigures is what an answer takes.
-const mostFigures = 4
+// maxFigures is the number of figures that an answer shows.
+const maxFigures = 4
 
-// had is the verb for what a node has free: of a refusal that is past it is past too.
-func (a *admissionReplay) had() string {
+// hasOrHad returns "had" for a past rejection and "has" for a predicted one.
+func (a *admissionReplay) hasOrHad() string {
 	if a.past {
 		return "had"
 	}
@@ -25,10 +25,10 @@ func (a *admissionReplay) had() string {
 
 // headline is why the policy says no for this resource, in one clause.
 func (w resourceHints) headline(a *admissionReplay, node string) string {
-	nodes := "no NUMA node " + a.had()
+	nodes := "no NUMA node " + a.hasOrHad()
 	if policy := a.from.Config.Kubelet.TopologyManagerPolicy; policy != "single-numa-node" {
 		if least, known := w.least(); known && least > 1 {
-			nodes = fmt.Sprintf("no %d NUMA nodes %s", least, map[string]string{"has": "have", "had": "had"}[a.had()])
+			nodes = fmt.Sprintf("no %d NUMA nodes %s", least, map[string]string{"has": "have", "had": "had"}[a.hasOrHad()])
 		}
 	}
 	switch {
@@ -51,12 +51,11 @@ func (w resourceHints) fewest(a *admissionReplay) int {
 	return 1
 }
 
-// figures are a line of text, and what the NUMA nodes had of a resource: one by one as
-// far as there is room, else together those that are alike.
+// figures are a line of text and the free amount of each NUMA node. Equal NUMA nodes share a line if there are too many.
 func (a *admissionReplay) figures(w resourceHints, first report.Figure) []report.Figure {
 	out := []report.Figure{first}
-	if !w.drawn() {
-		for _, nodes := range w.alike(mostFigures - 1) {
+	if !w.hasLinePerNode() {
+		for _, nodes := range w.alike(maxFigures - 1) {
 			out = append(out, w.share(nodes))
 		}
 		return out
@@ -72,10 +71,10 @@ func (a *admissionReplay) figures(w resourceHints, first report.Figure) []report
 	return out
 }
 
-// drawn says whether each NUMA node has a line of its own.
-func (w resourceHints) drawn() bool { return len(w.free) < mostFigures }
+// hasLinePerNode reports whether each NUMA node gets its own line.
+func (w resourceHints) hasLinePerNode() bool { return len(w.free) < maxFigures }
 
-// alike are the NUMA nodes by how much they have free: of many those that have most.
+// alike groups the NUMA nodes with equal free and total amounts, and keeps the groups with the most free.
 func (w resourceHints) alike(most int) [][]int {
 	groups := map[[2]uint64][]int{}
 	for _, id := range w.nodes() {
@@ -94,7 +93,7 @@ func (w resourceHints) alike(most int) [][]int {
 	return out
 }
 
-// short is an amount whose unit tells of what it is.
+// short formats an amount without the resource's name, where the unit implies it.
 func (w resourceHints) short(v uint64) string {
 	if w.name == "cpu" {
 		return w.amountOf(v)
@@ -102,7 +101,7 @@ func (w resourceHints) short(v uint64) string {
 	return w.amount(v)
 }
 
-// share is what NUMA nodes that are alike have free.
+// share is the figure for a group of equal NUMA nodes.
 func (w resourceHints) share(nodes []int) report.Figure {
 	free, total := w.free[nodes[0]], w.total[nodes[0]]
 	f := report.Figure{Name: "NUMA " + ids(nodes), Text: fmt.Sprintf("%s of %s allocated, %s free", w.amount(total-min(free, total)), w.short(total), w.amount(free))}
@@ -116,8 +115,7 @@ func (w resourceHints) share(nodes []int) report.Figure {
 	return f
 }
 
-// cpuMap is the machine as the pod met it: with what others hold, and not what its own
-// containers got before one was refused.
+// cpuMap is the CPU assignment at admission: other pods' CPUs, without those that this pod got before its rejection.
 func (a *admissionReplay) cpuMap() managers.CPUMap {
 	var holders []managers.CPUHolder
 	for _, p := range a.from.Pods {
@@ -135,9 +133,9 @@ func (a *admissionReplay) cpuMap() managers.CPUMap {
 	return managers.NewCPUMap(a.from.Config.Topology, a.node.CPU.Reserved, holders)
 }
 
-// freeText lists what is free where the NUMA nodes are drawn and not counted.
+// freeText lists the free CPUs per NUMA node when the figures are CPU maps, which have no counts.
 func (w resourceHints) freeText() string {
-	if !w.drawn() || w.name != "cpu" {
+	if !w.hasLinePerNode() || w.name != "cpu" {
 		return ""
 	}
 	var terms []string
@@ -147,8 +145,8 @@ func (w resourceHints) freeText() string {
 	return "; the NUMA nodes have " + check.Join(terms) + " free"
 }
 
-// askedText is what the policy wanted of the NUMA nodes for a resource.
-func (w resourceHints) askedText(a *admissionReplay, node string) string {
+// requirementText describes the alignment that the policy required for a resource.
+func (w resourceHints) requirementText(a *admissionReplay, node string) string {
 	return fmt.Sprintf("%s on %s of %s (%s)%s", w.text(), oneOrMore(w.fewest(a)), node, a.from.Config.Kubelet.TopologyManagerPolicy, w.freeText())
 }
 

@@ -16,7 +16,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// byFitCheck says whether the kubelet's own fit check refused a pod.
+// byFitCheck reports whether the kubelet's fit check rejected a pod.
 func byFitCheck(s corev1.PodStatus) bool {
 	reason := facts.RefusalReason(s)
 	switch reason {
@@ -29,8 +29,7 @@ func byFitCheck(s corev1.PodStatus) bool {
 // fitsNow is a rejection by a fit check that the pod would pass now.
 const fitsNow report.Reason = "FitsNow"
 
-// fitRefused explains a refusal of the kubelet's fit check: by the sums in its
-// message, and by those of now where it follows from them still.
+// fitRefused explains a rejection by the kubelet's fit check, from the current requests if they still cause it, or else from its message.
 func (c *podView) fitRefused() []report.Finding {
 	s := c.Object.Status
 	s.Reason = facts.RefusalReason(s)
@@ -38,7 +37,7 @@ func (c *podView) fitRefused() []report.Finding {
 	pod := managers.KubeletPod(c.Object).Pod
 	if misfits, known := c.host.fitCheck(pod, source); known {
 		if i := slices.IndexFunc(misfits, func(m misfit) bool {
-			return m.reason == s.Reason || s.Reason == facts.OutOfCapacity && (m.resource == corev1.ResourceCPU || m.resource == corev1.ResourceMemory)
+			return m.reason == s.Reason || (s.Reason == facts.OutOfCapacity && isCPUOrMemory(m.resource))
 		}); i >= 0 {
 			first := misfits[i]
 			rest := slices.Delete(slices.Clone(misfits), i, i+1)
@@ -47,7 +46,7 @@ func (c *podView) fitRefused() []report.Finding {
 			if r, ok := c.neverFits(&f, first); ok {
 				f.Remedies, search = []report.Remedy{r}, onLargerNode(c.Pod)
 			}
-			if !c.notElsewhere(first) {
+			if !c.unrelatedToCapacity(first) {
 				f.Remedies = append(f.Remedies, search)
 			}
 			return []report.Finding{f}
@@ -63,7 +62,7 @@ func (c *podView) fitRefused() []report.Finding {
 	if short, ok := ReadShortage(s.Message); ok {
 		f.Arithmetic, f.Headline = short.Arithmetic(), short.Headline()
 		f.Summary = fmt.Sprintf("The kubelet rejected the pod in its fit check, which runs after the resource managers (%s): %s.", s.Reason, short.Why())
-		if name := corev1.ResourceName(short.Resource); short.Used > 0 && (name == corev1.ResourceCPU || name == corev1.ResourceMemory) {
+		if name := corev1.ResourceName(short.Resource); short.Used > 0 && isCPUOrMemory(name) {
 			f.Figures = []report.Figure{{Name: "requests", Text: fmt.Sprintf("other pods requested %s of %s %s, whether used or not", short.short(short.Used), short.short(short.Capacity), name)}}
 		}
 		if short.Used > 0 && len(f.Figures) == 0 {
@@ -76,7 +75,7 @@ func (c *podView) fitRefused() []report.Finding {
 			// No scheduler fills a node so far: pods that have ended are in the sum.
 			f.Headline = "the kubelet probably still counted terminated pods"
 			f.Figures = []report.Figure{report.FigureCause.Row(fmt.Sprintf("the kubelet counted requests of %s, but allocatable is %s", short.short(short.Used), short.short(short.Capacity)))}
-			c.countsEnded(&f)
+			c.noteTerminatedPodBug(&f)
 		}
 	}
 
@@ -90,7 +89,8 @@ func (c *podView) fitRefused() []report.Finding {
 	if s.Reason == "PodOSNotSupported" {
 		f.Remedies = c.host.predicateRemedies(misfit{reason: s.Reason}, pod)
 	}
-	if then, ok := fitsByNow[s.Reason]; (ok || strings.HasPrefix(s.Reason, "OutOf") && c.PodsErr == nil && c.knowsNeighbours()) && c.fits(pod, source) {
+	capacityKnown := strings.HasPrefix(s.Reason, "OutOf") && c.PodsErr == nil && c.hasAdmittedPods()
+	if then, ok := fitsByNow[s.Reason]; (ok || capacityKnown) && c.fits(pod, source) {
 		f.Remedies = []report.Remedy{c.afresh()}
 		f.Remedies[0].Effect = "The requests of the active pods now leave enough free capacity."
 		f.Reason, f.Key, f.ShortFix = fitsNow, cmp.Or(f.Key, s.Reason), recreateShort
@@ -104,13 +104,13 @@ func (c *podView) fitRefused() []report.Finding {
 	return []report.Finding{f}
 }
 
-// knowsNeighbours says whether any pod of the node is known that it has admitted. A list of refused ones tells nothing of its room.
-func (c *podView) knowsNeighbours() bool {
+// hasAdmittedPods reports whether any admitted pod of the node was read. Rejected pods say nothing about its free capacity.
+func (c *podView) hasAdmittedPods() bool {
 	return slices.ContainsFunc(c.Pods, func(p corev1.Pod) bool { return p.Status.Phase != corev1.PodFailed || !facts.Refused(p.Status) })
 }
 
-// uncounted explains a refusal by a kubelet that knew of none of a resource which its node has now.
-func (c *podView) uncounted(f *report.Finding) bool {
+// explainUnregistered explains a rejection for a resource that the kubelet had not registered yet, and that the node has now.
+func (c *podView) explainUnregistered(f *report.Finding) bool {
 	short, ok := ReadShortage(c.Object.Status.Message)
 	if !ok || short.Capacity > 0 || c.Node.Object == nil {
 		return false
@@ -127,15 +127,16 @@ func (c *podView) uncounted(f *report.Finding) bool {
 	return true
 }
 
-// notElsewhere says whether a refusal is no matter of room, so that to ask all nodes is not what helps first.
-func (c *podView) notElsewhere(m misfit) bool {
-	return m.reason == "TaintToleration" || m.reason == "PodOSNotSupported" || strings.HasPrefix(string(m.resource), corev1.ResourceHugePagesPrefix) && m.allocatable == 0
+// unrelatedToCapacity reports whether a rejection is unrelated to capacity, so that searching other nodes is not the first remedy.
+func (c *podView) unrelatedToCapacity(m misfit) bool {
+	noHugePages := strings.HasPrefix(string(m.resource), corev1.ResourceHugePagesPrefix) && m.allocatable == 0
+	return m.reason == "TaintToleration" || m.reason == "PodOSNotSupported" || noHugePages
 }
 
 // neverFits explains a pod that requests more than its node has left after its daemons. If only one container has a
 // request, the remedy lowers that to what is free.
 func (c *podView) neverFits(f *report.Finding, m misfit) (report.Remedy, bool) {
-	if m.resource != corev1.ResourceCPU && m.resource != corev1.ResourceMemory {
+	if !isCPUOrMemory(m.resource) {
 		return report.Remedy{}, false
 	}
 	most := facts.KubeletFit(c.Node.Object, c.host.others(c.Object), c.managers.CountedRequests).Emptied().Free(m.resource)
@@ -173,10 +174,14 @@ func (c *podView) neverFits(f *report.Finding, m misfit) (report.Remedy, bool) {
 	return fix.Recreate(c.Pod, asking[0].Name, summary, requests, limits), true
 }
 
-// fits says whether the kubelet's fit check would pass the pod by now.
+// fits reports whether the pod would pass the kubelet's fit check now.
 func (c *podView) fits(pod *corev1.Pod, source string) bool {
 	misfits, known := c.host.fitCheck(pod, source)
 	return known && len(misfits) == 0
 }
 
 const recreateShort = "recreate the pod"
+
+func isCPUOrMemory(name corev1.ResourceName) bool {
+	return name == corev1.ResourceCPU || name == corev1.ResourceMemory
+}

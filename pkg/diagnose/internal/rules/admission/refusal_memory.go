@@ -59,7 +59,7 @@ func (n *nodeView) memoryRefused(a *admissionReplay, container string, subject r
 	}
 	because = append(because, n.ConfigEvidence("topologyManagerPolicy", a.from.Config.Kubelet.TopologyManagerPolicy, ""))
 	f := n.refusal(a, report.MemoryExhausted, subject, fmt.Sprintf("%s requests %s.", who(container), strings.Join(texts, "; ")), because...)
-	f.Headline, f.Figures = cmp.Or(headline, "no NUMA node "+a.had()+" all the requested memory free"), figures
+	f.Headline, f.Figures = cmp.Or(headline, "no NUMA node "+a.hasOrHad()+" all the requested memory free"), figures
 	f.Arithmetic = strings.Join(sums, "; ")
 	f.Remedies = append(a.memoryRemedies(n, container), a.roomRemedies(n)...)
 	return f
@@ -146,8 +146,8 @@ func (n *nodeView) groupConflict(a *admissionReplay, container string, subject r
 // groupFigures are those of the memory, with what binds each NUMA node.
 func (a *admissionReplay) groupFigures(w resourceHints, node string) []report.Figure {
 	figures := a.figures(w, report.FigureCause.Row(fmt.Sprintf("the Memory Manager on %s allocates memory per NUMA node", node)))
-	rows := w.alike(mostFigures - 1)
-	if w.drawn() {
+	rows := w.alike(maxFigures - 1)
+	if w.hasLinePerNode() {
 		rows = slices.Collect(slices.Chunk(w.nodes(), 1))
 	}
 	for _, m := range a.node.Memory.State.Nodes {

@@ -12,9 +12,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// unpreempted is what the kubelet lacked for a critical pod after it had looked for others
-// to evict (preemption.go, toString): CPU in thousandths, memory in bytes.
-var unpreempted = regexp.MustCompile(`\(res: ([a-z0-9./-]+), q: ([0-9]{1,18})\)`)
+// preemptionShortfall matches the amounts that a critical pod still lacked after preemption (preemption.go, toString), in millicores and bytes.
+var preemptionShortfall = regexp.MustCompile(`\(res: ([a-z0-9./-]+), q: ([0-9]{1,18})\)`)
 
 // preemptionFailed explains a critical pod that did not fit, and for which the kubelet
 // found no pods to evict.
@@ -25,7 +24,7 @@ func (c *podView) preemptionFailed() []report.Finding {
 	}
 	var lacks []string
 	var figures []report.Figure
-	for _, m := range unpreempted.FindAllStringSubmatch(words, mostFigures) {
+	for _, m := range preemptionShortfall.FindAllStringSubmatch(words, maxFigures) {
 		name := corev1.ResourceName(m[1])
 		short, _ := strconv.ParseInt(m[2], 10, 64)
 		text := misfit{resource: name}.amount(short) + " of " + m[1]

@@ -18,8 +18,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// lackedCPUs is how many CPUs were too few at most, by the kubelet's words or by the pod.
-func (c *podView) lackedCPUs(words string) int {
+// cpuShortfall is an upper bound on the missing CPUs, from the kubelet's message or else the pod's requests.
+func (c *podView) cpuShortfall(words string) int {
 	if m := missingCPUs.FindStringSubmatch(words); m != nil {
 		requested, _ := strconv.Atoi(m[1])
 		available, _ := strconv.Atoi(m[2])
@@ -35,8 +35,8 @@ func (c *podView) lackedCPUs(words string) int {
 // missingCPUs has the figures of the CPU Manager's message.
 var missingCPUs = regexp.MustCompile(`requested=([0-9]{1,9}), available=([0-9]{1,9})`)
 
-// saidRefusal is what the status alone proves, where no replay comes to it.
-func (c *podView) saidRefusal(now string) []report.Finding {
+// rejectionFromStatus explains a rejection from the pod's status alone, when no replay reproduces it.
+func (c *podView) rejectionFromStatus(now string) []report.Finding {
 	reason, words := facts.RefusalReason(c.Object.Status), c.refusedWords()
 	failure := facts.ManagerError(words)
 	code, confidence, text, headline := report.Code(""), report.Proven, "", ""
@@ -64,7 +64,7 @@ func (c *podView) saidRefusal(now string) []report.Finding {
 	}
 	f := report.NewFinding(code, confidence, c.Subject(""), fmt.Sprintf("The kubelet on %s rejected the pod: %s.%s", c.Node.Name, strings.TrimSuffix(text, "."), behind(now)))
 	f.Reason = managerReasons[code]
-	if fault, asks := c.misaligns(); fault != "" && code == report.TopologyAffinityRefused {
+	if fault, asks := c.alignmentBug(); fault != "" && code == report.TopologyAffinityRefused {
 		f.Summary = fmt.Sprintf("The kubelet on %s rejected the pod for NUMA alignment, although the pod requests %s.", c.Node.Name, asks)
 		f.Headline = "a bug in this kubelet version rejects pods without devices"
 		f.Because = append(f.Because, c.APIEvidence("status.nodeInfo.kubeletVersion", c.Node.Object.Status.NodeInfo.KubeletVersion, fault))
@@ -77,7 +77,7 @@ func (c *podView) saidRefusal(now string) []report.Finding {
 	f.Headline = headline
 	then := makeRoom
 	if code == report.TopologyAffinityRefused {
-		f.Figures, then = c.toAlign(), "lower the requests to fit one NUMA node, or set topologyManagerPolicy=best-effort"
+		f.Figures, then = c.alignedRequestFigures(), "lower the requests to fit one NUMA node, or set topologyManagerPolicy=best-effort"
 		if m, err := c.managers.ReplayInput(); err == nil {
 			if p := c.host.possibilities(m, managers.KubeletPod(c.Object).Pod); len(p.rejected) > 0 {
 				f.Figures = append(f.Figures, report.FigureCause.Row(fmt.Sprintf("probably the unallocated %s, whose NUMA nodes are unknown: the replay rejects the pod with %s", check.Join(p.resources), layoutsText(p.rejected))))
@@ -89,11 +89,11 @@ func (c *podView) saidRefusal(now string) []report.Finding {
 	offered := uncheckedRemedies(c.candidates())
 	f.Remedies = slices.Concat(offered, f.Remedies)
 	if code == report.CPUsExhausted {
-		c.heldByEnded(&f, " the CPU Manager releases their CPUs after a delay.", "the kubelet had probably not released their CPUs yet")
-		c.host.heldForInit(&f, c.lackedCPUs(words))
+		c.noteJustTerminated(&f, " the CPU Manager releases their CPUs after a delay.", "the kubelet had probably not released their CPUs yet")
+		c.host.heldForInit(&f, c.cpuShortfall(words))
 	}
 	if _, again, _ := c.refusedAgain(); again && (code == report.CPUsExhausted || code == report.MemoryExhausted) {
-		// What it had is free again.
+		// Its former allocation has been released.
 		f.Headline = "the kubelet restarted and had too few free CPUs to readmit the pod"
 		if m := missingCPUs.FindStringSubmatch(words); m != nil {
 			f.Headline = fmt.Sprintf("the kubelet restarted and had %s free CPUs, but the pod needs %s", m[2], m[1])
@@ -113,9 +113,8 @@ func (c *podView) saidRefusal(now string) []report.Finding {
 	return []report.Finding{f}
 }
 
-// misaligns is the fault by which the node's kubelet refuses a pod without devices, and what the pod
-// asks for instead; "" where it has none.
-func (c *podView) misaligns() (fault, asks string) {
+// alignmentBug returns the kubelet bug that rejects a pod without devices ("" if none), and a description of the pod's requests.
+func (c *podView) alignmentBug() (fault, asks string) {
 	if managers.AsksDevices(c.Object) {
 		return "", ""
 	}
@@ -131,11 +130,11 @@ func (c *podView) misaligns() (fault, asks string) {
 	return fault, "no exclusive CPUs and no devices"
 }
 
-// unalignedCPUs has the figures of a request that is no multiple of a core's CPUs.
+// unalignedCPUs matches the message for a request that is not a multiple of the CPUs per core.
 var unalignedCPUs = regexp.MustCompile(`requested ([0-9]{1,6}) cpus not multiple cpus per core = ([0-9]{1,3})`)
 
-// toAlign is what the pod asks for that has a place on NUMA nodes, and the policy that places it.
-func (c *podView) toAlign() []report.Figure {
+// alignedRequestFigures lists the pod's requests that the Topology Manager aligns, and its policy.
+func (c *podView) alignedRequestFigures() []report.Figure {
 	var asks []string
 	static, known := c.StaticCPU()
 	for _, k := range c.Containers() {

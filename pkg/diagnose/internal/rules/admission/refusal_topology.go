@@ -127,7 +127,7 @@ func (n *nodeView) tellTopology(a *admissionReplay, f *report.Finding, wishes []
 	for _, w := range wishes {
 		if reason, _ := w.refusal(policy); reason != "" {
 			f.Key = w.name
-			f.Headline, f.Figures = w.headline(a, n.Name), a.figures(w, report.Figure{Name: "requests", Text: w.askedText(a, n.Name)})
+			f.Headline, f.Figures = w.headline(a, n.Name), a.figures(w, report.Figure{Name: "requests", Text: w.requirementText(a, n.Name)})
 			return
 		}
 	}
@@ -136,10 +136,10 @@ func (n *nodeView) tellTopology(a *admissionReplay, f *report.Finding, wishes []
 		f.Figures = append(f.Figures, report.Figure{Name: w.label(), Text: w.fitText(policy)})
 	}
 	f.Headline = check.Headline(fmt.Sprintf("%s cannot be on the same NUMA nodes", check.Join(names)))
-	f.Figures = report.Figures(f.Figures).Top(mostFigures)
-	if policy == "single-numa-node" && len(f.Figures) < mostFigures {
+	f.Figures = report.Figures(f.Figures).Top(maxFigures)
+	if policy == "single-numa-node" && len(f.Figures) < maxFigures {
 		f.Figures = append(f.Figures, report.FigureCause.Row("policy single-numa-node needs them on one NUMA node"))
-	} else if len(f.Figures) < mostFigures {
+	} else if len(f.Figures) < maxFigures {
 		f.Figures = append(f.Figures, report.FigureCause.Row("policy "+policy+" gives each request the fewest NUMA nodes that can hold it, and these must be the same"))
 	}
 }

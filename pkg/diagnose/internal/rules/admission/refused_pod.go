@@ -68,20 +68,20 @@ func refusedPod(c *podView) []report.Finding {
 		out = []report.Finding{c.deviceFinding(d, again)}
 	} else if s := c.Object.Status; byFitCheck(s) {
 		out = c.fitRefused()
-		if strings.HasPrefix(s.Reason, "OutOf") && !c.uncounted(&out[0]) {
-			c.howPlaced(&out[0])
+		if strings.HasPrefix(s.Reason, "OutOf") && !c.explainUnregistered(&out[0]) {
+			c.explainBinding(&out[0])
 		}
 	} else if out = c.preemptionFailed(); len(out) == 0 {
 		out, now = c.replayedRefusal()
 		if len(out) == 0 {
-			out = c.saidRefusal(now)
+			out = c.rejectionFromStatus(now)
 		}
 	}
 	if len(out) == 0 {
 		out = []report.Finding{c.unexplained(now)}
 	}
 	_, again, _ := c.refusedAgain()
-	if at := c.refusedAt(); !at.IsZero() && len(out[0].Figures) < mostFigures {
+	if at := c.refusedAt(); !at.IsZero() && len(out[0].Figures) < maxFigures {
 		out[0].Figures = append(out[0].Figures, report.Figure{Name: "rejected", Text: c.Clocks([]time.Time{at})})
 	}
 	for i := range out {
@@ -159,7 +159,7 @@ func (c *podView) refusedWhenEmpty() []report.Finding {
 		f.Cap(report.Likely)
 		f.Summary += " This assumes an empty node, because other pods' allocations were not read."
 		f.Because = slices.DeleteFunc(slices.Clone(f.Because), func(e report.Evidence) bool { return strings.HasSuffix(e.Source, "_manager_state") })
-		f.Figures = append([]report.Figure{{Name: "note", Text: "the node would reject the pod even with no other pods"}}, report.Figures(f.Figures).Top(mostFigures-1)...)
+		f.Figures = append([]report.Figure{{Name: "note", Text: "the node would reject the pod even with no other pods"}}, report.Figures(f.Figures).Top(maxFigures-1)...)
 	}
 	return out
 }

@@ -262,7 +262,7 @@ func (n *nodeView) supposedRestart(present *nodeView, supposed string) []report.
 		now.Cap(report.Likely)
 		out = append(out, f, now)
 	}
-	changes, all := present.anewChanges(n, refused)
+	changes, all := present.recreationChanges(n, refused)
 	out = append(out, n.recreatedOtherwise(changes, supposed)...)
 	if len(refused) > 0 {
 		return out

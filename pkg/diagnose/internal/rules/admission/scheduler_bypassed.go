@@ -15,9 +15,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// howPlaced tells how a pod came to a node without room for it: no scheduler chose it, one
-// of its own did, or the usual one did, which no longer counts pods that have ended.
-func (c *podView) howPlaced(f *report.Finding) {
+// explainBinding explains how a pod was bound to a node without capacity: by spec.nodeName, by a custom scheduler, or by the default
+// scheduler, which stops counting terminated pods before the kubelet does.
+func (c *podView) explainBinding(f *report.Finding) {
 	if _, again, _ := c.refusedAgain(); again {
 		ended := 0
 		for i := range c.Pods {
@@ -32,11 +32,11 @@ func (c *podView) howPlaced(f *report.Finding) {
 		return
 	}
 	if c.schedulerBypassed() {
-		c.letSchedule(f)
+		c.recommendScheduler(f)
 		return
 	}
 	chosen := c.PodEvents("Scheduled")
-	if static := c.staticOfNewNode(); len(static) > 0 && len(chosen) > 0 {
+	if static := c.staticPodsOfNewNode(); len(static) > 0 && len(chosen) > 0 {
 		e := facts.EventEvidence(chosen[len(chosen)-1], "")
 		f.Summary += " The node was new, and the scheduler counts static pods only after the kubelet creates their mirror pods."
 		f.Because = append(f.Because, e, report.Evidence{Source: "api:nodes/" + c.Node.Name, Field: "metadata.creationTimestamp", Value: check.UTC(c.Node.Object.CreationTimestamp.Time), Means: "just before the rejection; static pods: " + strings.Join(static, ", ")})
@@ -44,17 +44,17 @@ func (c *podView) howPlaced(f *report.Finding) {
 		f.Remedies = append([]report.Remedy{c.afresh()}, f.Remedies...)
 		return
 	}
-	if c.heldByEnded(f, " the scheduler no longer counts them, but the kubelet does until it has cleaned them up.", "the kubelet still counted them") {
+	if c.noteJustTerminated(f, " the scheduler no longer counts them, but the kubelet does until it has cleaned them up.", "the kubelet still counted them") {
 		if f.Reason == fitsNow {
 			f.Headline = "the kubelet still counted pods that had just terminated"
 		}
 		return
 	}
-	c.ownScheduler(f)
+	c.noteCustomScheduler(f)
 }
 
-// ownScheduler tells of a scheduler of its own that chose the node.
-func (c *podView) ownScheduler(f *report.Finding) {
+// noteCustomScheduler adds to a finding that a custom scheduler chose the node.
+func (c *podView) noteCustomScheduler(f *report.Finding) {
 	name, chosen := c.Object.Spec.SchedulerName, c.PodEvents("Scheduled")
 	if name == "" || name == corev1.DefaultSchedulerName {
 		return
@@ -68,10 +68,9 @@ func (c *podView) ownScheduler(f *report.Finding) {
 	f.Figures = append(f.Figures, report.FigureCause.Row(fmt.Sprintf("scheduled by %s, which counted requests differently from the kubelet", name)))
 }
 
-// heldByEnded tells of pods that had just ended, whose share the kubelet had not taken back;
-// false where there were none.
-func (c *podView) heldByEnded(f *report.Finding, why, short string) bool {
-	ended := c.endedBefore()
+// noteJustTerminated adds the pods that had just terminated, whose resources the kubelet had not released. It returns false if there were none.
+func (c *podView) noteJustTerminated(f *report.Finding, why, short string) bool {
+	ended := c.justTerminated()
 	if len(ended) == 0 {
 		return false
 	}
@@ -81,20 +80,19 @@ func (c *podView) heldByEnded(f *report.Finding, why, short string) bool {
 	}
 	f.Because = append(f.Because, report.Evidence{Source: "api:pods", Field: "metadata.name", Value: strings.Join(ended[:min(len(ended), 5)], ", "), Means: fmt.Sprintf("%s on the node terminated in the preceding minute", check.Plural(len(ended), "pod"))})
 	f.Figures = append(f.Figures, report.FigureCause.Row(fmt.Sprintf("%s had just terminated: %s", check.Plural(len(ended), "pod"), short)))
-	c.countsEnded(f)
+	c.noteTerminatedPodBug(f)
 	return true
 }
 
-// countsEnded names the versions of the kubelet that count pods too long.
-func (c *podView) countsEnded(f *report.Finding) {
+// noteTerminatedPodBug adds a note if this kubelet version is known to count terminated pods for too long.
+func (c *podView) noteTerminatedPodBug(f *report.Finding) {
 	if fault := c.Fault(facts.CountsEnded); fault != "" {
 		f.Figures = append(report.Figures(f.Figures).Top(report.MaxFigures-1), report.Figure{Name: "version", Text: fault})
 	}
 }
 
-// staticOfNewNode are the static pods of a node that was made in the minutes before the
-// refusal.
-func (c *podView) staticOfNewNode() []string {
+// staticPodsOfNewNode returns the static pods of a node that was created shortly before the rejection.
+func (c *podView) staticPodsOfNewNode() []string {
 	e, ok := c.refusalEvent()
 	if !ok || c.Node.Object == nil {
 		return nil
@@ -111,8 +109,7 @@ func (c *podView) staticOfNewNode() []string {
 	return out
 }
 
-// refusedAt is the moment of the refusal: that of its event or, once that is gone, that at
-// which the kubelet took the pod, which is the same for one that never ran.
+// refusedAt is the time of the rejection's event or, once that has expired, the start time of a pod that never ran.
 func (c *podView) refusedAt() time.Time {
 	if e, ok := c.refusalEvent(); ok {
 		return facts.LastSeen(e)
@@ -123,8 +120,8 @@ func (c *podView) refusedAt() time.Time {
 	return time.Time{}
 }
 
-// endedBefore are the node's pods that ended in the minute before the refusal.
-func (c *podView) endedBefore() []string {
+// justTerminated returns the node's pods that terminated in the minute before the rejection.
+func (c *podView) justTerminated() []string {
 	at := c.refusedAt()
 	if at.IsZero() || c.PodsErr != nil {
 		return nil
@@ -137,7 +134,7 @@ func (c *podView) endedBefore() []string {
 			continue
 		}
 		if held := c.managers.CountedRequests(p)[corev1.ResourceName(short.Resource)]; counted && short.Resource != string(corev1.ResourcePods) && held.IsZero() {
-			continue // it had nothing of what lacked
+			continue // it did not request the missing resource
 		}
 		var last time.Time
 		for _, s := range p.Status.ContainerStatuses {
@@ -152,9 +149,8 @@ func (c *podView) endedBefore() []string {
 	return out
 }
 
-// schedulerBypassed says whether the pod names its node itself, so that no scheduler has
-// looked for room. A scheduler's event comes just before the kubelet's refusal: where the
-// one is there and the other is not, and Normal events were kept at all, none chose.
+// schedulerBypassed reports whether the pod set spec.nodeName itself. The Scheduled event precedes the rejection's event, so if only
+// the latter exists, although Normal events are kept, no scheduler was involved.
 func (c *podView) schedulerBypassed() bool {
 	if _, again, _ := c.refusedAgain(); again {
 		return false // the scheduler's event can be gone by then
@@ -169,11 +165,11 @@ func (c *podView) schedulerBypassed() bool {
 	return err == nil && slices.ContainsFunc(events, func(e corev1.Event) bool { return e.Type == corev1.EventTypeNormal })
 }
 
-// runnerLabel is on the pods that the hooks of GitHub's runners make for jobs.
+// runnerLabel marks the job pods that the container hooks of GitHub Actions runners create.
 const runnerLabel = "runner-pod"
 
-// letSchedule tells how a pod that names its node gets one that has room.
-func (c *podView) letSchedule(f *report.Finding) {
+// recommendScheduler rewrites a finding so that its fix is to remove spec.nodeName.
+func (c *podView) recommendScheduler(f *report.Finding) {
 	f.Reason, f.Key, f.ShortFix = "SchedulerBypassed", "", "remove nodeName"
 	f.Summary += " The pod sets spec.nodeName, so no scheduler checked the node's free capacity."
 	because := report.Evidence{Source: "api:events/" + c.Object.Namespace, Field: "reason Scheduled", Value: "none for the pod", Means: "the rejection has an event, so a Scheduled event would still be listed before it"}

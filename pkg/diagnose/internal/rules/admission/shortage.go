@@ -18,13 +18,13 @@ type Shortage struct {
 	Requested, Used, Capacity uint64
 }
 
-// shortageWords are the kubelet's: in 1.34 and 1.35 a resize beyond the node is
+// shortageMessage are the kubelet's: in 1.34 and 1.35 a resize beyond the node is
 // Infeasible and names no use; from 1.36 on the fit check answers for it.
-var shortageWords = regexp.MustCompile(`Node didn't have enough (?:capacity|resource): ([A-Za-z0-9./_-]+), requested: ([0-9]{1,18}), (?:used: ([0-9]{1,18}), )?capacity: ([0-9]{1,18})`)
+var shortageMessage = regexp.MustCompile(`Node didn't have enough (?:capacity|resource): ([A-Za-z0-9./_-]+), requested: ([0-9]{1,18}), (?:used: ([0-9]{1,18}), )?capacity: ([0-9]{1,18})`)
 
-// ReadShortage finds one in a message of the kubelet.
+// ReadShortage parses a shortage from a kubelet message.
 func ReadShortage(message string) (Shortage, bool) {
-	m := shortageWords.FindStringSubmatch(message)
+	m := shortageMessage.FindStringSubmatch(message)
 	if m == nil {
 		return Shortage{}, false
 	}
@@ -35,7 +35,7 @@ func ReadShortage(message string) (Shortage, bool) {
 	return s, true
 }
 
-// Never says that even an empty node would have too little.
+// Never reports whether the request exceeds even an empty node.
 func (s Shortage) Never() bool {
 	return s.Requested > s.Capacity && s.Resource != string(corev1.ResourcePods)
 }
@@ -70,7 +70,7 @@ func (s Shortage) Headline() string {
 	return fmt.Sprintf("requests %s, but %s", s.short(s.Requested), onlyFree(s.short(s.Capacity-min(s.Used, s.Capacity))))
 }
 
-// Why completes "…: ".
+// Why describes the shortage as a clause.
 func (s Shortage) Why() string {
 	switch {
 	case s.Resource == string(corev1.ResourcePods):
@@ -81,7 +81,7 @@ func (s Shortage) Why() string {
 	return fmt.Sprintf("the pod would request %s, and of the node's allocatable %s other pods request %s", s.amount(s.Requested), s.amount(s.Capacity), s.amount(s.Used))
 }
 
-// Arithmetic holds what was asked for against what there is.
+// Arithmetic compares the request with the capacity.
 func (s Shortage) Arithmetic() string {
 	switch {
 	case s.Resource == string(corev1.ResourcePods):

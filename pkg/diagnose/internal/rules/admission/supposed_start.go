@@ -31,7 +31,8 @@ func supposeFixes(n *nodeView, f *report.Finding) {
 // cgroupV1AfterUpgrade reports an upgrade past 1.34 of a node with cgroup v1. It is not proven: /configz of an older kubelet shows
 // failCgroupV1 as false whether or not the file sets it.
 func cgroupV1AfterUpgrade(n *nodeView) []report.Finding {
-	if n.SupposedVersion == "" || n.Object == nil || n.TreeErr != nil || n.Mode != cgroup.V1 && n.Mode != cgroup.Hybrid {
+	onV1 := n.TreeErr == nil && (n.Mode == cgroup.V1 || n.Mode == cgroup.Hybrid)
+	if n.SupposedVersion == "" || n.Object == nil || !onV1 {
 		return nil
 	}
 	now, err := version.ParseGeneric(n.Object.Status.NodeInfo.KubeletVersion)

@@ -12,7 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// nodeAnswer is what one node's kubelet would say, with the findings about it.
+// nodeAnswer is the predicted verdict of one node's kubelet, with its findings.
 type nodeAnswer struct {
 	fact     report.WhatIf
 	findings []report.Finding
@@ -35,7 +35,7 @@ func (a nodeAnswer) rank() int {
 	return 2
 }
 
-// drawbacks are what is wrong with the places that the node would give, in a few words.
+// drawbacks summarize the problems of the placement that the node would give.
 func (a nodeAnswer) drawbacks() []string {
 	const most = 2
 	var out []string
@@ -102,7 +102,7 @@ func describeWhatIf(findings []report.Finding, nodes []nodeAnswer, was *corev1.P
 		code = report.WouldBeAdmittedNow
 	}
 	i := check.Index(findings, code)
-	if i < 0 || admitting == 0 && out.Subject.Kind == "Node" {
+	if kubeletFails := admitting == 0 && out.Subject.Kind == "Node"; i < 0 || kubeletFails {
 		return // no node's answer is known, or the kubelet would not start
 	}
 	out.Restate(code.State())
@@ -164,7 +164,7 @@ func bestNode(nodes []nodeAnswer) string {
 func nearestFix(nodes []nodeAnswer, otherwise []report.Remedy) []report.Remedy {
 	best := nodes[0]
 	for _, a := range nodes {
-		if len(a.changes) == 0 || a.prospect.excluded && !best.prospect.excluded {
+		if avoided := a.prospect.excluded && !best.prospect.excluded; len(a.changes) == 0 || avoided {
 			continue
 		}
 		verb := "Request"
@@ -189,7 +189,7 @@ func nearestFix(nodes []nodeAnswer, otherwise []report.Remedy) []report.Remedy {
 // placeFigures are the CPUs and memory that the first containers would get.
 func placeFigures(containers []report.WhatIfContainer) []report.Figure {
 	var out []report.Figure
-	for _, c := range containers[:min(mostFigures, len(containers))] {
+	for _, c := range containers[:min(maxFigures, len(containers))] {
 		out = append(out, report.Figure{Name: "container", Text: c.Name + " " + placeText(c)})
 	}
 	return out
@@ -203,7 +203,7 @@ func nodeFigures(nodes []nodeAnswer) []report.Figure {
 	})
 	var out []report.Figure
 	for i, a := range sorted {
-		if left := len(sorted) - i; i == mostFigures-1 && left > 1 {
+		if left := len(sorted) - i; i == maxFigures-1 && left > 1 {
 			return append(out, report.FigureOthers.Row(fmt.Sprintf("%d more nodes: -o wide", left)))
 		}
 		f := report.Figure{Name: "node", Text: "could not be checked"}

@@ -15,7 +15,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// possibility is the replay of an admission with one position of the devices that cannot be located.
+// possibility is an admission replayed with one possible NUMA layout of the devices whose position is unknown.
 type possibility struct {
 	managers.DeviceLayout
 	*admissionReplay
@@ -93,7 +93,11 @@ func layoutsText(list []possibility) string {
 // undecided is the answer for a pod that is admitted only as far as its devices and claims are left out. If every layout of the
 // devices rejects it, the question is asked again of one of them.
 func (q *whatIf) undecided(fact report.WhatIf, without trial, w world) (report.WhatIf, []report.Finding, bool) {
-	if a := without.admissionReplay; a == nil && !without.admitted() || a != nil && (a.crash != nil || !a.result.Admit) {
+	rejectedAnyway := !without.admitted()
+	if a := without.admissionReplay; a != nil {
+		rejectedAnyway = a.crash != nil || !a.result.Admit
+	}
+	if rejectedAnyway {
 		return fact, nil, false
 	}
 	p := q.changed.possibilities(w.ReplayInput, q.pod)

@@ -7,7 +7,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// predictedCodes are those that predicted can give.
+// predictedCodes are the codes that [whatIf.predicted] can return.
 var predictedCodes = []report.Code{report.SMTSiblingShared, report.IsolatedCPUsInSet, report.NUMASplit, report.UncoreCacheSplit, report.MemoryRemote}
 
 // predicted runs the placement rules on the CPUs and memory that the pod would get.
@@ -24,15 +24,14 @@ func (q *whatIf) predicted(t trial, w world) []report.Finding {
 	}
 	confidence, _ := q.confidence(t, w)
 	for i := range out {
-		podOf(pod).suppose(&out[i])
+		podOf(pod).markPredicted(&out[i])
 		out[i].Cap(confidence)
 	}
 	return out
 }
 
-// suppose turns a finding about a place into one about a place to come: what was replayed stands in no file, and no pod is there
-// to be changed.
-func (c *podView) suppose(f *report.Finding) {
+// markPredicted rewords a placement finding as a prediction: its evidence is in no checkpoint, and there is no pod to edit yet.
+func (c *podView) markPredicted(f *report.Finding) {
 	f.Summary = "With the predicted placement: " + strings.ToLower(f.Summary[:1]) + f.Summary[1:]
 	for i := range f.Because {
 		e := &f.Because[i]

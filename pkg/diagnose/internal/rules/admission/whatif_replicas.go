@@ -15,10 +15,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// mostReplicas bounds the admissions of one workload: no node takes more pods.
-const mostReplicas = 1000
+// maxReplicas bounds the admissions of one workload: no node takes more pods.
+const maxReplicas = 1000
 
-// replicasOf are the pods that a workload has at a time on any nodes; 1 for a pod, and for a DaemonSet, which has one a node.
+// replicasOf is the number of pods that a workload runs at once. It is 1 for a pod, and for a DaemonSet, which runs one per node.
 func replicasOf(o manifest.Object) (int, error) {
 	type sized struct {
 		Replicas    *int32 `json:"replicas"`
@@ -59,11 +59,11 @@ func replicasOf(o manifest.Object) (int, error) {
 	if n < 0 {
 		return 0, fmt.Errorf("the number of pods cannot be negative: %d", n)
 	}
-	return int(max(n, 1)), nil // of none that are wanted now one is asked about
+	return int(max(n, 1)), nil // a workload scaled to zero is checked with one pod
 }
 
-// replicas lets the other pods of a workload come one after the other, once the first was admitted in t. Devices that the first would take
-// are not known to be gone, so that with them nothing is said of the others.
+// replicas admits a workload's remaining pods one by one, after the first was admitted in t. Device allocation is not simulated,
+// so the count stays unknown for pods with devices.
 func (q *whatIf) replicas(t trial, w world) *report.WhatIfReplicas {
 	if q.wanted <= 1 {
 		return nil
@@ -88,12 +88,12 @@ func (q *whatIf) replicas(t trial, w world) *report.WhatIfReplicas {
 			out.Admitted = &admitted
 			return out
 		}
-		if admitted == mostReplicas || !w.Budget.Spend(w.Config) {
+		if admitted == maxReplicas || !w.Budget.Spend(w.Config) {
 			return out
 		}
 		next := q.pod.DeepCopy()
 		next.UID = types.UID(fmt.Sprintf("%s/%d", q.pod.UID, admitted))
-		if reason, message, ok := q.takes(kubelet, next, pods); !ok {
+		if reason, message, ok := q.admitsAnother(kubelet, next, pods); !ok {
 			out.Admitted, out.Reason, out.Message = &admitted, reason, message
 			return out
 		}
@@ -101,8 +101,8 @@ func (q *whatIf) replicas(t trial, w world) *report.WhatIfReplicas {
 	}
 }
 
-// takes says whether the kubelet, nil where its managers admit every pod, takes one more pod beside others.
-func (q *whatIf) takes(kubelet *node.Node, pod *corev1.Pod, others []*corev1.Pod) (reason, message string, ok bool) {
+// admitsAnother reports whether the kubelet admits one more pod. kubelet is nil if its resource managers admit every pod.
+func (q *whatIf) admitsAnother(kubelet *node.Node, pod *corev1.Pod, others []*corev1.Pod) (reason, message string, ok bool) {
 	if kubelet != nil {
 		result, err := kubelet.Admit(node.Pod{Pod: pod}, nil)
 		if err != nil {

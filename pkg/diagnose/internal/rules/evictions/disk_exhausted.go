@@ -18,10 +18,10 @@ func init() {
 	nodeRule(diskExhausted, report.DiskExhausted, report.PIDsLimitReached)
 }
 
-// diskExhausted speaks of a disk without room or inodes for which the kubelet neither evicts nor reports DiskPressure: it has no
-// threshold for them, as of inodes on K3s and wherever evictionHard names other signals alone.
+// diskExhausted reports a disk without free space or inodes for which the kubelet has no threshold, and so neither evicts nor reports
+// DiskPressure. That is the case for inodes on K3s, and wherever evictionHard lists only other signals.
 func diskExhausted(n *facts.Node) []report.Finding {
-	s, ok := exhausted(n)
+	s, ok := exhaustedSignal(n)
 	if !ok {
 		return pidsExhausted(n)
 	}
@@ -31,7 +31,7 @@ func diskExhausted(n *facts.Node) []report.Finding {
 	if s.Inodes() {
 		f.Headline = "the node's disk has no free inodes, so no files can be created"
 	}
-	if roomy, ok := roomBeside(n, s); ok {
+	if roomy, ok := freeSpaceOf(n, s); ok {
 		f.Figures = []report.Figure{{Name: "space", Text: roomy.Amount(roomy.Available) + " free, but new files also need inodes"}}
 		f.Because = append(f.Because, roomy.Evidence...)
 	}
@@ -47,21 +47,21 @@ func diskExhausted(n *facts.Node) []report.Finding {
 	return []report.Finding{f}
 }
 
-// pidsExhausted speaks of a node without process numbers, for which a kubelet has no threshold by default.
+// pidsExhausted reports a node without free PIDs, for which the kubelet has no default threshold.
 func pidsExhausted(n *facts.Node) []report.Finding {
-	const few = 100 // a part of so many
+	const onePercent = 100
 	for _, s := range nodepressure.Signals(n) {
-		if s.Name != nodepressure.SignalPIDs || s.Capacity == 0 || s.Available >= s.Capacity/few {
+		if s.Name != nodepressure.SignalPIDs || s.Capacity == 0 || s.Available >= s.Capacity/onePercent {
 			continue
 		}
-		if _, pressed := nodepressure.Condition(n, nodepressure.SignalPIDs); pressed || measures(n, corev1.NodePIDPressure) {
+		if _, pressed := nodepressure.Condition(n, nodepressure.SignalPIDs); pressed || signalsMeasured(n, corev1.NodePIDPressure) {
 			return nil
 		}
 		f := report.NewFinding(report.PIDsLimitReached, report.Proven, n.Subject(), fmt.Sprintf(
 			"The node has %d of %d PIDs available. Starting a process or thread on it fails.", max(s.Available, 0), s.Capacity), s.Evidence...)
 		f.Headline = fmt.Sprintf("only %d of %d PIDs are available", max(s.Available, 0), s.Capacity)
 		f.Remedies = []report.Remedy{findForker}
-		if whose, count, ok := mostProcesses(n); ok {
+		if whose, count, ok := podWithMostProcesses(n); ok {
 			f.Figures = []report.Figure{{Name: "largest", Text: fmt.Sprintf("%d processes in pod %s", count, whose)}}
 		}
 		return []report.Finding{f}
@@ -69,8 +69,8 @@ func pidsExhausted(n *facts.Node) []report.Finding {
 	return nil
 }
 
-// mostProcesses names the pod that has most processes.
-func mostProcesses(n *facts.Node) (whose string, most uint64, ok bool) {
+// podWithMostProcesses names the pod that has most processes.
+func podWithMostProcesses(n *facts.Node) (whose string, most uint64, ok bool) {
 	stats, err := n.Stats()
 	if err != nil {
 		return "", 0, false
@@ -83,7 +83,7 @@ func mostProcesses(n *facts.Node) (whose string, most uint64, ok bool) {
 	return whose, most, most > 0
 }
 
-// podDiskExhausted says it on the report of a pod that met it.
+// podDiskExhausted repeats the finding for a pod whose events show "no space left".
 func podDiskExhausted(c *facts.Pod) []report.Finding {
 	events := c.PodEvents("Unhealthy", "Failed", "FailedCreatePodSandBox", "FailedMount", "FailedPostStartHook", "FailedPreStopHook", "BackOff")
 	i := slices.IndexFunc(events, func(e corev1.Event) bool { return diskEvents.Is(e.Message, "NoSpaceLeft") })
@@ -97,9 +97,9 @@ func podDiskExhausted(c *facts.Pod) []report.Finding {
 	return out
 }
 
-// exhausted is the first signal of a disk that has next to nothing left while the kubelet acts on none.
-func exhausted(n *facts.Node) (nodepressure.Signal, bool) {
-	const nothing = 1000 // a part of so many
+// exhaustedSignal returns the first disk signal that is nearly zero while the kubelet reports no disk pressure.
+func exhaustedSignal(n *facts.Node) (nodepressure.Signal, bool) {
+	const onePerMille = 1000
 	if _, pressed := nodepressure.Condition(n, "nodefs.available"); pressed {
 		return nodepressure.Signal{}, false
 	}
@@ -109,15 +109,15 @@ func exhausted(n *facts.Node) (nodepressure.Signal, bool) {
 		}
 	}
 	for _, s := range nodepressure.Signals(n) {
-		if nodepressure.ConditionOf(s.Name) == corev1.NodeDiskPressure && s.Capacity >= nothing && s.Available < s.Capacity/nothing {
+		if nodepressure.ConditionOf(s.Name) == corev1.NodeDiskPressure && s.Capacity >= onePerMille && s.Available < s.Capacity/onePerMille {
 			return s, true
 		}
 	}
 	return nodepressure.Signal{}, false
 }
 
-// roomBeside is the room of a disk that has no inodes left.
-func roomBeside(n *facts.Node, s nodepressure.Signal) (nodepressure.Signal, bool) {
+// freeSpaceOf returns the free space of a disk that is out of inodes, if there is plenty.
+func freeSpaceOf(n *facts.Node, s nodepressure.Signal) (nodepressure.Signal, bool) {
 	name, ok := strings.CutSuffix(s.Name, ".inodesFree")
 	if !ok {
 		return nodepressure.Signal{}, false

@@ -95,7 +95,7 @@ func evictedFinding(c *facts.Pod, t nodepressure.Eviction) report.Finding {
 	if t.Resource == string(corev1.ResourceMemory) && len(t.Consumers) == 0 && t.Threshold != "" && signal != nodepressure.SignalAllocatable && alloc.QOSClass(c.Object, c.Rules) == corev1.PodQOSGuaranteed {
 		f.Remedies = []report.Remedy{{Summary: "Free or add node memory, lower the eviction threshold, or raise the pod's priority. A Guaranteed pod is evicted only because of other usage, such as system services."}}
 	}
-	if since := reliefOf(c.Node, corev1.NodeConditionType(t.Conditions)); since.After(c.Object.CreationTimestamp.Time) && len(nodepressure.Reported(c.Node)) == 0 {
+	if since := clearedAt(c.Node, corev1.NodeConditionType(t.Conditions)); since.After(c.Object.CreationTimestamp.Time) && len(nodepressure.Reported(c.Node)) == 0 {
 		f.Figures = append(f.Figures, report.Figure{Name: "note", Text: "the pressure cleared at " + c.Clocks([]time.Time{since})})
 		f.Remedies = []report.Remedy{{Summary: "Delete this pod and recreate it, unless its controller already has. The node accepts pods again; if the pressure returns, check what fills the node.", Steps: change.Delete(change.Pod(c.Object.Namespace, c.Object.Name))}}
 		if metav1.GetControllerOfNoCopy(c.Object) == nil { // deleting it would lose its spec
@@ -103,7 +103,7 @@ func evictedFinding(c *facts.Pod, t nodepressure.Eviction) report.Finding {
 		}
 	}
 	if _, still := nodepressure.Condition(c.Node, nodepressure.SignalMemory); still && t.Resource == string(corev1.ResourceMemory) && signal != nodepressure.SignalAllocatable {
-		if beside, ok := memoryBesidePods(c.Node); ok {
+		if beside, ok := memoryOutsidePods(c.Node); ok {
 			f.Figures, f.Because, f.Remedies = append(f.Figures, beside.figure), append(f.Because, beside.evidence), append([]report.Remedy{beside.remedy}, f.Remedies...)
 		}
 	}

@@ -12,12 +12,12 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// loggedRound is the eviction manager's last attempt to make room, by the end of the kubelet's log.
+// loggedRound is the eviction manager's last reclaim attempt in the kubelet's log.
 type loggedRound struct {
 	nodepressure.Eviction
 	line     string
-	pod      string // the one that went
-	noneLeft bool   // all that are left are critical
+	pod      string // the evicted pod
+	noneLeft bool   // only critical pods remain
 }
 
 var (
@@ -42,8 +42,8 @@ func lastRound(n *facts.Node) (r loggedRound, ok bool) {
 	return r, false
 }
 
-// tellRound adds what came of it.
-func tellRound(n *facts.Node, f *report.Finding, r loggedRound) {
+// addReclaimOutcome adds the outcome of the attempt to a finding.
+func addReclaimOutcome(n *facts.Node, f *report.Finding, r loggedRound) {
 	f.Because = append(f.Because, facts.KubeletSays(r.line, "the kubelet started reclaiming"))
 	if r.pod != "" {
 		f.Figures = append(f.Figures, report.Figure{Name: "evicted", Text: "pod " + r.pod})
@@ -57,7 +57,7 @@ func tellRound(n *facts.Node, f *report.Finding, r loggedRound) {
 	}
 }
 
-// evictedByLog speaks of a shortage that only the log tells of, which does not say how long ago that was.
+// evictedByLog reports node pressure that only the kubelet's log shows, so its age is unknown.
 func evictedByLog(n *facts.Node) []report.Finding {
 	r, ok := lastRound(n)
 	if !ok || len(n.EventsOf(n.IsNodeEvent, "EvictionThresholdMet")) > 0 || len(nodeEvictions(n)) > 0 {
@@ -66,6 +66,6 @@ func evictedByLog(n *facts.Node) []report.Finding {
 	f := report.NewFinding(report.EvictedNodePressure, report.Likely, n.Subject(), "The node was low on "+nodepressure.PlainResource(r.Resource)+" at the end of the kubelet log.")
 	f.Severity, f.State, f.Headline = report.Info, "was short", "the node was low on "+nodepressure.PlainResource(r.Resource)+", according to the kubelet log"
 	f.Remedies = evictionRemedies(n, r.Eviction)
-	tellRound(n, &f, r)
+	addReclaimOutcome(n, &f, r)
 	return []report.Finding{f}
 }

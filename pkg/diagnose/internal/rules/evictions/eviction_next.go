@@ -113,7 +113,7 @@ func evictionNextFinding(n *facts.Node, p nodepressure.Pressure, q evictionQueue
 			f.Remedies[0].Summary = "Enlarge the disk that holds the runtime's root directory, or move that directory. It stores images and writable container layers."
 		}
 	}
-	if holds, ok := holdersFigure(n); ok && p.Name == "nodefs.available" {
+	if holds, ok := diskBreakdownFigure(n); ok && p.Name == "nodefs.available" {
 		f.Figures = append(f.Figures, holds)
 	}
 	if p.Name == nodepressure.SignalPIDs {
@@ -125,7 +125,7 @@ func evictionNextFinding(n *facts.Node, p nodepressure.Pressure, q evictionQueue
 	if lower, because, ok := strictThreshold(n, p.Name); ok && p.Met() && p.Available > p.Capacity/5 {
 		f.Remedies, f.Because = []report.Remedy{lower, {Summary: f.Remedies[0].Summary}}, append(f.Because, because)
 	}
-	if beside, ok := memoryBesidePods(n); ok && p.Met() && nodepressure.ConditionOf(p.Name) == corev1.NodeMemoryPressure {
+	if beside, ok := memoryOutsidePods(n); ok && p.Met() && nodepressure.ConditionOf(p.Name) == corev1.NodeMemoryPressure {
 		f.Figures, f.Because, f.Remedies = append(f.Figures, beside.figure), append(f.Because, beside.evidence), append([]report.Remedy{beside.remedy}, f.Remedies...)
 	}
 	if !next.Known {

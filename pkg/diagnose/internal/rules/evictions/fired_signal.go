@@ -85,7 +85,7 @@ func reservationRemedy(n *facts.Node) (report.Remedy, bool) {
 	node, okNode := nodepressure.Measured(n, nodepressure.SignalMemory)
 	pods, okPods := nodepressure.Measured(n, nodepressure.SignalAllocatable)
 	unused := node.Available - pods.Available
-	if !okNode || !okPods || unused < node.Capacity/10 || unused <= 0 {
+	if spare := unused > 0 && unused >= node.Capacity/10; !okNode || !okPods || !spare {
 		return report.Remedy{}, false
 	}
 	return report.Remedy{Summary: fmt.Sprintf("Or lower kubeReserved and systemReserved: %s of the reserved memory is unused now.", check.Bytes(uint64(unused)))}, true

@@ -20,9 +20,9 @@ import (
 // diskRemedy is for a node whose disk is full.
 func diskRemedy(n *facts.Node, inodes bool) report.Remedy {
 	pod, used, ok := largestWriter(n)
-	// The kubelet frees what a pod that has ended wrote, and nobody can look into it.
+	// The kubelet deletes a terminated pod's files, and kubectl exec cannot reach it.
 	ok = ok && !slices.ContainsFunc(n.Pods, func(p corev1.Pod) bool { return string(p.UID) == pod.PodRef.UID && !facts.Active(&p) })
-	if maker, files, ok := largestMaker(n); ok && inodes {
+	if maker, files, ok := largestInodeUser(n); ok && inodes {
 		return report.Remedy{
 			Summary: fmt.Sprintf("Make pod %s/%s create fewer files, or move them to a dedicated volume. It uses %d inodes on this disk.", maker.PodRef.Namespace, maker.PodRef.Name, files),
 			Effect:  "Deleting the pod frees the inodes immediately.",
@@ -34,10 +34,11 @@ func diskRemedy(n *facts.Node, inodes bool) report.Remedy {
 			Steps:   nodefix.Shell(n, change.Modifies, "crictl rmi --prune").Irreversible("A deleted image has to be pulled again."),
 		}
 	}
-	if tool := containerTool(n); tool != "" && !inodes && (!ok || besidePods(n).bytes > used) {
+	noPodDominates := !ok || usageOutsidePods(n).bytes > used
+	if tool := containerTool(n); tool != "" && !inodes && noPodDominates {
 		return sharedDiskRemedy(tool)
 	}
-	if b := besidePods(n); b.bytes > used && !inodes {
+	if b := usageOutsidePods(n); b.bytes > used && !inodes {
 		where := "outside pods and images."
 		if b.withImages {
 			where = "outside pods, in images or other files."
@@ -47,7 +48,7 @@ func diskRemedy(n *facts.Node, inodes bool) report.Remedy {
 			Steps:   nodefix.Shell(n, change.Reads, "du -xkd 4 / | sort -n | tail -20"),
 		}
 	}
-	if most, withImages := filesBesidePods(n); inodes && most {
+	if most, withImages := inodesOutsidePods(n); inodes && most {
 		where := " and images"
 		if withImages {
 			where = ", in images or other files"
@@ -79,11 +80,11 @@ func diskRemedy(n *facts.Node, inodes bool) report.Remedy {
 	}
 }
 
-// diskNames are what the kubelet's two disks hold, by the signals of their room.
+// diskNames are the display names of the kubelet's two filesystems, by eviction signal.
 var diskNames = map[string]string{"nodefs.available": "the kubelet's disk (nodefs)", "imagefs.available": "the image disk (imagefs)"}
 
-// shortDisk is the one of the node's two disks that has less of its room left, if they are two.
-func shortDisk(n *facts.Node) (short, other nodepressure.Signal, ok bool) {
+// fullerDisk returns the fuller of nodefs and imagefs, if they are separate filesystems.
+func fullerDisk(n *facts.Node) (short, other nodepressure.Signal, ok bool) {
 	var disks []nodepressure.Signal
 	for _, s := range nodepressure.Signals(n) {
 		if diskNames[s.Name] != "" && s.Capacity > 0 {
@@ -128,7 +129,7 @@ func strictThreshold(n *facts.Node, signals ...string) (report.Remedy, report.Ev
 	return report.Remedy{}, report.Evidence{}, false
 }
 
-// largestWriter is the pod that holds most of the node's disk, if that is a tenth at least.
+// largestWriter returns the pod that uses the most of the node's disk, if that is over a tenth of its capacity.
 func largestWriter(n *facts.Node) (kubeletstats.PodStats, uint64, bool) {
 	stats, err := n.Stats()
 	var out kubeletstats.PodStats
@@ -144,8 +145,8 @@ func largestWriter(n *facts.Node) (kubeletstats.PodStats, uint64, bool) {
 	return out, most, most > *stats.Node.Fs.Capacity/10
 }
 
-// largestMaker is the pod that has most files on the node's disk, if that is a third of them at least.
-func largestMaker(n *facts.Node) (kubeletstats.PodStats, uint64, bool) {
+// largestInodeUser returns the pod that uses the most inodes on the node's disk, if that is over a third of those in use.
+func largestInodeUser(n *facts.Node) (kubeletstats.PodStats, uint64, bool) {
 	stats, err := n.Stats()
 	var out kubeletstats.PodStats
 	var most uint64
@@ -160,11 +161,14 @@ func largestMaker(n *facts.Node) (kubeletstats.PodStats, uint64, bool) {
 	return out, most, most > *stats.Node.Fs.InodesUsed/3
 }
 
-// holders are what the node's disk holds, as the kubelet counts it; ok is false where images lie on another disk.
-func holders(n *facts.Node) (images, pods, rest uint64, ok bool) {
+// diskBreakdown splits the usage of the node's disk as the kubelet counts it. ok is false if images are on another filesystem.
+func diskBreakdown(n *facts.Node) (images, pods, rest uint64, ok bool) {
 	stats, err := n.Stats()
 	disk := stats.Node.Fs
-	if err != nil || disk == nil || disk.Used == nil || stats.Node.Runtime == nil || stats.Node.Runtime.ImageFs == nil || stats.Node.Runtime.ImageFs.Used == nil || !sameDisk(disk, stats.Node.Runtime.ImageFs) {
+	if err != nil || disk == nil || disk.Used == nil {
+		return 0, 0, 0, false
+	}
+	if r := stats.Node.Runtime; r == nil || !usageOn(disk, r.ImageFs) {
 		return 0, 0, 0, false
 	}
 	images = min(*stats.Node.Runtime.ImageFs.Used, *disk.Used)
@@ -181,13 +185,13 @@ func holders(n *facts.Node) (images, pods, rest uint64, ok bool) {
 
 // imagesShare is what images take of the node's disk, if that is most of what is used.
 func imagesShare(n *facts.Node) (uint64, bool) {
-	images, pods, rest, ok := holders(n)
+	images, pods, rest, ok := diskBreakdown(n)
 	return images, ok && images > pods+rest
 }
 
-// holdersFigure says what fills the node's disk, the largest part first.
-func holdersFigure(n *facts.Node) (report.Figure, bool) {
-	images, pods, rest, ok := holders(n)
+// diskBreakdownFigure says what fills the node's disk, the largest part first.
+func diskBreakdownFigure(n *facts.Node) (report.Figure, bool) {
+	images, pods, rest, ok := diskBreakdown(n)
 	parts := []struct {
 		bytes uint64
 		what  string
@@ -218,19 +222,20 @@ func logsOf(p kubeletstats.PodStats) uint64 {
 	return sum
 }
 
-// otherFiles are what a node's disk holds beside the files that the kubelet counts to pods.
+// otherFiles is the disk usage that the kubelet attributes to no pod.
 type otherFiles struct {
 	bytes uint64
-	// withImages: nothing tells how much of it images take.
+	// withImages is set if the images' share is unknown, and so included.
 	withImages bool
 	claims     []string // of the pods, on that disk
 }
 
-// besidePods is zero where it is less than half of what is used, or not known. Images count twice, as a runtime keeps their archives too.
-func besidePods(n *facts.Node) (out otherFiles) {
+// usageOutsidePods returns the disk usage outside pods, or zero if it is unknown or under half of the total. Images count twice,
+// because a runtime also keeps their archives.
+func usageOutsidePods(n *facts.Node) (out otherFiles) {
 	stats, err := n.Stats()
 	disk := stats.Node.Fs
-	if err != nil || disk == nil || disk.Used == nil || stats.Pods == nil {
+	if unread := err != nil || stats.Pods == nil; unread || disk == nil || disk.Used == nil {
 		return otherFiles{}
 	}
 	var counted uint64
@@ -239,7 +244,7 @@ func besidePods(n *facts.Node) (out otherFiles) {
 	} else {
 		for _, fs := range []*kubeletstats.FsStats{r.ImageFs, r.ContainerFs} {
 			switch {
-			case fs == nil || fs.Capacity != nil && fs.Available != nil && !sameDisk(disk, fs):
+			case fs == nil, hasSize(fs) && !sameDisk(disk, fs):
 			case fs.Used == nil:
 				out.withImages = true
 			case sameDisk(disk, fs):
@@ -266,12 +271,11 @@ func besidePods(n *facts.Node) (out otherFiles) {
 	return out
 }
 
-// filesBesidePods says whether most files of the node's disk are in none of its pods and in no image. With withImages nothing
-// tells how many are in images.
-func filesBesidePods(n *facts.Node) (most, withImages bool) {
+// inodesOutsidePods reports whether most inodes in use belong to no pod and no image. withImages means that the images' share is unknown.
+func inodesOutsidePods(n *facts.Node) (most, withImages bool) {
 	stats, err := n.Stats()
 	disk := stats.Node.Fs
-	if err != nil || disk == nil || disk.InodesUsed == nil || stats.Pods == nil {
+	if unread := err != nil || stats.Pods == nil; unread || disk == nil || disk.InodesUsed == nil {
 		return false, false
 	}
 	var counted uint64
@@ -289,9 +293,9 @@ func filesBesidePods(n *facts.Node) (most, withImages bool) {
 	return counted < *disk.InodesUsed/2, withImages
 }
 
-// sameDisk says whether two readings, which may be a minute apart, are of one file system.
+// sameDisk reports whether two samples, which may be a minute apart, are of the same filesystem.
 func sameDisk(a, b *kubeletstats.FsStats) bool {
-	if a.Capacity == nil || b.Capacity == nil || a.Available == nil || b.Available == nil || *a.Capacity != *b.Capacity {
+	if !hasSize(a) || !hasSize(b) || *a.Capacity != *b.Capacity {
 		return false
 	}
 	return max(*a.Available, *b.Available)-min(*a.Available, *b.Available) <= *a.Capacity/50
@@ -319,3 +323,10 @@ func diskUse(n *facts.Node, inodes bool) change.Steps {
 
 // diskSpace shows the free bytes and inodes of the node's file systems.
 func diskSpace(n *facts.Node) change.Steps { return nodefix.Shell(n, change.Reads, "df -h", "df -i") }
+
+func hasSize(fs *kubeletstats.FsStats) bool { return fs.Capacity != nil && fs.Available != nil }
+
+// usageOn reports whether fs has a usage figure and is on the given disk.
+func usageOn(disk, fs *kubeletstats.FsStats) bool {
+	return fs != nil && fs.Used != nil && sameDisk(disk, fs)
+}

@@ -12,15 +12,15 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// besideUse is memory of a node that no pod gives back when it goes.
-type besideUse struct {
+// hostMemoryUse describes node memory that evicting pods does not free.
+type hostMemoryUse struct {
 	figure   report.Figure
 	evidence report.Evidence
 	remedy   report.Remedy
 }
 
-// onlyPodsShort says whether the memory that all pods may have is at its threshold, and that of the node is not. Nothing outside
-// of pods frees any of it.
+// onlyPodsShort reports whether allocatableMemory.available is near its threshold while memory.available is not. Freeing host memory
+// does not help then.
 func onlyPodsShort(n *facts.Node) bool {
 	pressures := nodepressure.Thresholds(n)
 	near := func(signal string) bool {
@@ -29,13 +29,12 @@ func onlyPodsShort(n *facts.Node) bool {
 	return near(nodepressure.SignalAllocatable) && !near(nodepressure.SignalMemory)
 }
 
-// memoryBesidePods says, by the kubelet's own figures, whether most of what it counts as used is no pod's: memory of the kernel and
-// page cache that is in use count, and so do services of the node.
-func memoryBesidePods(n *facts.Node) (besideUse, bool) {
+// memoryOutsidePods reports whether most of the node's working set belongs to no pod: kernel memory, active page cache or host services.
+func memoryOutsidePods(n *facts.Node) (hostMemoryUse, bool) {
 	stats, err := n.Stats()
 	m := stats.Node.Memory
-	if err != nil || m == nil || m.WorkingSet == nil || len(stats.Pods) == 0 || onlyPodsShort(n) {
-		return besideUse{}, false
+	if measured := err == nil && m != nil && m.WorkingSet != nil; !measured || len(stats.Pods) == 0 || onlyPodsShort(n) {
+		return hostMemoryUse{}, false
 	}
 	used := *m.WorkingSet
 	var pods uint64
@@ -43,14 +42,14 @@ func memoryBesidePods(n *facts.Node) (besideUse, bool) {
 		if p.Memory != nil && p.Memory.WorkingSet != nil {
 			pods += min(*p.Memory.WorkingSet, 1<<50)
 		} else if len(p.Containers) > 0 {
-			return besideUse{}, false // what it holds is not known
+			return hostMemoryUse{}, false // what it holds is not known
 		}
 	}
 	if pods > used/2 {
-		return besideUse{}, false
+		return hostMemoryUse{}, false
 	}
 	if m.RSS != nil && *m.RSS <= used/2 {
-		return besideUse{
+		return hostMemoryUse{
 			figure:   report.Figure{Name: "usage", Text: fmt.Sprintf("%s, of which processes use %s; the rest is page cache or kernel memory", check.Bytes(used), check.Bytes(*m.RSS))},
 			evidence: report.Evidence{Source: nodepressure.StatsSource, Field: "node.memory.rssBytes", Value: fmt.Sprint(*m.RSS), Means: "process memory; active page cache also counts as used, although the kernel can reclaim it"},
 			remedy: report.Remedy{
@@ -60,7 +59,7 @@ func memoryBesidePods(n *facts.Node) (besideUse, bool) {
 			},
 		}, true
 	}
-	return besideUse{
+	return hostMemoryUse{
 		figure:   report.Figure{Name: "usage", Text: fmt.Sprintf("%s, of which pods use %s; the rest is used by the host", check.Bytes(used), check.Bytes(pods))},
 		evidence: report.Evidence{Source: nodepressure.StatsSource, Field: "pods[*].memory.workingSetBytes", Value: fmt.Sprint(pods), Means: "total of all pods"},
 		remedy: report.Remedy{

@@ -64,7 +64,7 @@ func nodeEvictions(n *facts.Node) []report.Finding {
 	short, _ := shortage(n, newest)
 	f.Headline = fmt.Sprintf("%s evicted because %s", check.Plural(len(names), "pod"), short)
 	addSignal(n, &f, newest)
-	lasts(n, &f, newest, len(names))
+	markOngoing(n, &f, newest, len(names))
 	if !newest.At.IsZero() {
 		f.Figures = append(f.Figures, report.Figure{Name: "last", Text: last.Clocks([]time.Time{newest.At})})
 	}
@@ -74,9 +74,9 @@ func nodeEvictions(n *facts.Node) []report.Finding {
 	for _, e := range n.EventsOf(n.IsNodeEvent, "EvictionThresholdMet") {
 		f.Because = append(f.Because, facts.EventEvidence(e, "the kubelet started evicting"))
 	}
-	if e, ok := imagesKept(n); ok && newest.Disk() {
+	if e, ok := imageGCEvent(n); ok && newest.Disk() {
 		f.Because = append(f.Because, e)
-		f.Figures = append(f.Figures, imagesKeptFigure)
+		f.Figures = append(f.Figures, imageGCFigure)
 	}
 	f.Remedies = evictionRemedies(n, newest)
 	if lower, because, ok := strictThreshold(n, nodepressure.FiredBy(n, newest).Signals...); ok {
@@ -86,16 +86,16 @@ func nodeEvictions(n *facts.Node) []report.Finding {
 		f.Figures = append(f.Figures, most)
 	}
 	if f.State == "" {
-		over(n, &f, newest, undated)
+		markPast(n, &f, newest, undated)
 	}
 	return []report.Finding{f}
 }
 
-// over weighs evictions for a shortage that the node does not report now. Evicted pods stay until somebody deletes them.
-func over(n *facts.Node, f *report.Finding, newest nodepressure.Eviction, undated bool) {
+// markPast marks evictions as past if the node no longer reports the pressure. Evicted pods remain until they are deleted.
+func markPast(n *facts.Node, f *report.Finding, newest nodepressure.Eviction, undated bool) {
 	signs := []time.Time{newest.At}
 	if signals := eviction.Signals(newest.Resource); len(signals) > 0 {
-		signs = append(signs, reliefOf(n, nodepressure.ConditionOf(signals[0])))
+		signs = append(signs, clearedAt(n, nodepressure.ConditionOf(signals[0])))
 	}
 	if undated && signs[len(signs)-1].IsZero() {
 		return
@@ -111,8 +111,8 @@ func over(n *facts.Node, f *report.Finding, newest nodepressure.Eviction, undate
 	}
 }
 
-// reliefOf is since when the node no longer has a condition; zero where it has, never had, or does not tell.
-func reliefOf(n *facts.Node, condition corev1.NodeConditionType) time.Time {
+// clearedAt returns when a pressure condition cleared, or zero if it is still set, never was, or the time is unknown.
+func clearedAt(n *facts.Node, condition corev1.NodeConditionType) time.Time {
 	if n.Object == nil {
 		return time.Time{}
 	}
@@ -121,15 +121,16 @@ func reliefOf(n *facts.Node, condition corev1.NodeConditionType) time.Time {
 		withReady := slices.ContainsFunc(n.Object.Status.Conditions, func(o corev1.NodeCondition) bool {
 			return o.Type == corev1.NodeReady && o.LastTransitionTime.Sub(c.LastTransitionTime.Time).Abs() < time.Minute
 		})
-		if c.Type == condition && c.Status == corev1.ConditionFalse && !withReady && c.LastTransitionTime.Sub(n.Object.CreationTimestamp.Time) > 5*time.Minute {
+		cleared := c.Type == condition && c.Status == corev1.ConditionFalse
+		if cleared && !withReady && c.LastTransitionTime.Sub(n.Object.CreationTimestamp.Time) > 5*time.Minute {
 			return c.LastTransitionTime.Time
 		}
 	}
 	return time.Time{}
 }
 
-// lasts says that the shortage which pods were evicted for is there still, and what that means for new pods.
-func lasts(n *facts.Node, f *report.Finding, newest nodepressure.Eviction, evicted int) {
+// markOngoing rewords the finding if the pressure that caused the evictions persists, with its effect on new pods.
+func markOngoing(n *facts.Node, f *report.Finding, newest nodepressure.Eviction, evicted int) {
 	signals := eviction.Signals(newest.Resource)
 	if len(signals) == 0 {
 		return

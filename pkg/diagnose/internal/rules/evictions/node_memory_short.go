@@ -15,14 +15,14 @@ import (
 
 func init() { nodeRule(nodeMemoryShort, report.NodeMemoryShort) }
 
-// nodeMemoryShort speaks of a node whose memory is nearly used up while its kubelet evicts nobody yet: its threshold lies below, or
-// there is none. The kernel then drops pages of programs and reads them from the disk again, so that all of the node seems to hang.
+// nodeMemoryShort reports a node that is almost out of memory while the kubelet does not evict, because its threshold is lower or
+// unset. The kernel then keeps dropping and rereading program pages, and the node seems to hang.
 func nodeMemoryShort(n *facts.Node) []report.Finding {
 	mem, err := cgroup.ReadMeminfo(n.FS)
 	free, known := mem["MemAvailable"]
 	total := mem["MemTotal"] - min(mem["Hugetlb"], mem["MemTotal"])
 	const hundredth, enough = 100, 1 << 30
-	if err != nil || !known || total == 0 || free >= min(total/hundredth, enough) || evictsForMemory(n) {
+	if measured := err == nil && known && total > 0; !measured || free >= min(total/hundredth, enough) || evictsForMemory(n) {
 		return nil
 	}
 	f := report.NewFinding(report.NodeMemoryShort, report.Proven, n.Subject(), fmt.Sprintf(
@@ -46,7 +46,7 @@ func nodeMemoryShort(n *facts.Node) []report.Finding {
 	return []report.Finding{f}
 }
 
-// evictsForMemory says whether another finding tells that the kubelet evicts for want of memory.
+// evictsForMemory reports whether the kubelet evicts for memory pressure, which another finding covers.
 func evictsForMemory(n *facts.Node) bool {
 	if _, pressed := nodepressure.Condition(n, nodepressure.SignalMemory); pressed {
 		return true

@@ -20,13 +20,12 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// pressureUnranked says that the kubelet is evicting where the node's condition
-// alone is known, so that no pod can be named.
+// pressureUnranked reports evictions when only the node's condition is known, so that the next pod cannot be named.
 func pressureUnranked(n *facts.Node) []report.Finding {
 	var out []report.Finding
 	for _, signal := range []string{nodepressure.SignalMemory, "nodefs.available", nodepressure.SignalPIDs} {
 		condition, ok := nodepressure.Condition(n, signal)
-		if !ok || measures(n, nodepressure.ConditionOf(signal)) {
+		if !ok || signalsMeasured(n, nodepressure.ConditionOf(signal)) {
 			continue
 		}
 		f := report.NewFinding(report.EvictionNext, report.Likely, n.Subject(), fmt.Sprintf(
@@ -45,23 +44,23 @@ func pressureUnranked(n *facts.Node) []report.Finding {
 				f.Headline = "DiskPressure: the disk is almost out of inodes, so the kubelet evicts pods"
 			}
 			f.Remedies = []report.Remedy{diskRemedy(n, inodes)}
-			if holds, ok := holdersFigure(n); ok {
+			if holds, ok := diskBreakdownFigure(n); ok {
 				f.Figures = append(f.Figures, holds)
 			}
-			if short, other, ok := shortDisk(n); ok {
+			if short, other, ok := fullerDisk(n); ok {
 				f.Headline = fmt.Sprintf("DiskPressure: only %s free on %s", short.Amount(short.Available), diskNames[short.Name])
 				f.Figures = append(f.Figures, report.Figure{Name: "note", Text: fmt.Sprintf("%s is free on %s, which is a separate filesystem", other.Amount(other.Available), diskNames[other.Name])})
 				f.Because = append(f.Because, short.Evidence...)
 			}
-			if e, ok := imagesKept(n); ok {
+			if e, ok := imageGCEvent(n); ok {
 				f.Because = append(f.Because, e)
-				f.Figures = append(f.Figures, imagesKeptFigure)
+				f.Figures = append(f.Figures, imageGCFigure)
 			}
 		case corev1.NodePIDPressure:
 			f.Headline = "PIDPressure: almost all PIDs are in use, so the kubelet evicts pods"
 			f.Remedies = []report.Remedy{findForker}
 		default:
-			if e, ok := miscounted(n); ok {
+			if e, ok := impossibleMemorySignal(n); ok {
 				f.Headline = "false MemoryPressure: the kubelet logs negative available memory"
 				f.Summary = "The node reports MemoryPressure and evicts pods based on an impossible value for available memory. This is a kubelet bug, not a memory shortage."
 				f.Because = append(f.Because, e)
@@ -76,7 +75,7 @@ func pressureUnranked(n *facts.Node) []report.Finding {
 			if most, ok := mostMemory(n); ok {
 				f.Figures = append(f.Figures, most)
 			}
-			if beside, ok := memoryBesidePods(n); ok {
+			if beside, ok := memoryOutsidePods(n); ok {
 				f.Figures, f.Because, f.Remedies = append(f.Figures, beside.figure), append(f.Because, beside.evidence), []report.Remedy{beside.remedy}
 			}
 		}
@@ -91,19 +90,19 @@ func pressureUnranked(n *facts.Node) []report.Finding {
 					Steps: diskSpace(n)}}
 			}
 		}
-		tellCourse(n, &f, signal, condition.At.Time)
+		addPressureHistory(n, &f, signal, condition.At.Time)
 		out = append(out, f)
 	}
 	if len(out) > 0 {
 		return out
 	}
-	return slices.Concat(outOfDisk(n), evictedLately(n), evictedByLog(n), imagesFill(n), imagesStay(n))
+	return slices.Concat(outOfDisk(n), evictedLately(n), evictedByLog(n), imageGCInsufficient(n), imageGCFailing(n))
 }
 
-// tellCourse says what the kubelet has done about a pressure, and since when it lasts.
-func tellCourse(n *facts.Node, f *report.Finding, signal string, since time.Time) {
+// addPressureHistory adds what the kubelet has done about a pressure, and how long it has lasted.
+func addPressureHistory(n *facts.Node, f *report.Finding, signal string, since time.Time) {
 	if r, ok := lastRound(n); ok && slices.ContainsFunc(eviction.Signals(r.Resource), func(s string) bool { return nodepressure.ConditionOf(s) == nodepressure.ConditionOf(signal) }) {
-		tellRound(n, f, r)
+		addReclaimOutcome(n, f, r)
 	}
 	if since.IsZero() || len(f.Figures) > 2 {
 		return
@@ -115,7 +114,7 @@ func tellCourse(n *facts.Node, f *report.Finding, signal string, since time.Time
 	f.Figures = append(f.Figures, report.Figure{Name: "duration", Text: fmt.Sprintf("%s, since %s; the node rejects %s", check.Lasted(max(n.At.Sub(since), 0)), n.Clocks([]time.Time{since}), refuses)})
 }
 
-// reclaimsInodes says whether the kubelet's last attempt to make room on a disk was for files rather than bytes, or these are short.
+// reclaimsInodes reports whether inodes are short, or the kubelet's last reclaim attempt was for inodes.
 func reclaimsInodes(n *facts.Node) bool {
 	if slices.ContainsFunc(nodepressure.Signals(n), func(s nodepressure.Signal) bool {
 		return s.Inodes() && float64(s.Available) < nodepressure.DefaultShares[s.Name]*float64(s.Capacity)
@@ -129,8 +128,8 @@ func reclaimsInodes(n *facts.Node) bool {
 	return len(events) > 0 && strings.Contains(strings.ToLower(events[len(events)-1].Message), "inodes")
 }
 
-// imagesStay speaks of a kubelet that time and again cannot clean up images for another reason than that all are in use.
-func imagesStay(n *facts.Node) []report.Finding {
+// imageGCFailing reports image garbage collection that fails repeatedly, for a reason other than all images being in use.
+func imageGCFailing(n *facts.Node) []report.Finding {
 	const often, recent = 3, 30 * time.Minute
 	events := n.EventsOf(n.IsNodeEvent, "ImageGCFailed")
 	if len(events) == 0 {
@@ -157,11 +156,10 @@ func tooFewImages(message string) bool {
 	return diskEvents.Is(message, "NoUnusedImages") || diskEvents.Is(message, "TooFewUnusedImages")
 }
 
-// imagesFill speaks of a disk that is above the kubelet's threshold for images, and below those of
-// eviction: the kubelet looks for unused images every 5 minutes, and finds too few.
-func imagesFill(n *facts.Node) []report.Finding {
+// imageGCInsufficient reports a disk between the image GC threshold and the eviction threshold, on which garbage collection frees too little.
+func imageGCInsufficient(n *facts.Node) []report.Finding {
 	const recent = 15 * time.Minute
-	kept, ok := imagesKept(n)
+	kept, ok := imageGCEvent(n)
 	if !ok || !tooFewImages(kept.Value) || n.At.Sub(kept.At.Time) > recent {
 		return nil
 	}
@@ -176,7 +174,7 @@ func imagesFill(n *facts.Node) []report.Finding {
 	return []report.Finding{f}
 }
 
-// outOfDisk speaks of the condition that kubelets up to 1.12 set when a disk was full.
+// outOfDisk reports the OutOfDisk condition, which kubelets up to 1.12 set.
 func outOfDisk(n *facts.Node) []report.Finding {
 	if n.Object == nil {
 		return nil
@@ -192,7 +190,7 @@ func outOfDisk(n *facts.Node) []report.Finding {
 	return nil
 }
 
-// evictedLately speaks of a shortage that is over, by the kubelet's events, which are kept for an hour.
+// evictedLately reports cleared pressure from the kubelet's events, which are kept for an hour.
 func evictedLately(n *facts.Node) []report.Finding {
 	events := n.EventsOf(n.IsNodeEvent, "EvictionThresholdMet")
 	if len(events) == 0 || len(nodeEvictions(n)) > 0 || n.At.Sub(facts.LastSeen(events[len(events)-1])) > time.Hour {
@@ -208,18 +206,18 @@ func evictedLately(n *facts.Node) []report.Finding {
 		facts.EventEvidence(last, "the kubelet started reclaiming"))
 	f.State, f.Headline = "was short", fmt.Sprintf("the node was low on %s; the pressure has cleared", nodepressure.PlainResource(t.Resource))
 	f.Figures = []report.Figure{{Name: "last", Text: n.Clocks([]time.Time{facts.LastSeen(last)})}}
-	if e, ok := imagesKept(n); ok && t.Disk() {
-		f.Because, f.Figures = append(f.Because, e), append(f.Figures, imagesKeptFigure)
+	if e, ok := imageGCEvent(n); ok && t.Disk() {
+		f.Because, f.Figures = append(f.Because, e), append(f.Figures, imageGCFigure)
 	}
 	f.Remedies = evictionRemedies(n, t)
 	return []report.Finding{f}
 }
 
-// negativeMemory is what a kubelet logs of the signal, older ones in words.
+// negativeMemory matches a negative memory.available in the kubelet's log, in structured or older format.
 var negativeMemory = regexp.MustCompile(`signal="?memory\.available"?[^\n]*?(?:observed |available: |available=")(-[0-9]+[KMG]?i?)`)
 
-// miscounted finds in the kubelet's log an amount of free memory that is below zero by more than the node has.
-func miscounted(n *facts.Node) (report.Evidence, bool) {
+// impossibleMemorySignal finds in the kubelet's log a negative memory.available that exceeds the node's capacity.
+func impossibleMemorySignal(n *facts.Node) (report.Evidence, bool) {
 	data, err := n.Files.File("kubelet.log")
 	if err != nil || n.Object == nil {
 		return report.Evidence{}, false
@@ -238,10 +236,10 @@ func miscounted(n *facts.Node) (report.Evidence, bool) {
 	return report.Evidence{Source: "kubelet:log", Field: fmt.Sprintf("line %d, memory.available", 1+bytes.Count(data[:m[0]], []byte("\n"))), Value: text, Means: "available memory cannot be negative"}, true
 }
 
-var imagesKeptFigure = report.Figure{Name: "images", Text: "deleting unused images did not free enough space"}
+var imageGCFigure = report.Figure{Name: "images", Text: "deleting unused images did not free enough space"}
 
-// imagesKept is the kubelet's last event that says that deleting images was not enough.
-func imagesKept(n *facts.Node) (report.Evidence, bool) {
+// imageGCEvent returns the kubelet's last event that image garbage collection freed too little.
+func imageGCEvent(n *facts.Node) (report.Evidence, bool) {
 	events := n.EventsOf(n.IsNodeEvent, "FreeDiskSpaceFailed", "ImageGCFailed")
 	events = slices.DeleteFunc(events, func(e corev1.Event) bool { return !strings.Contains(strings.ToLower(e.Message), "free") }) // other failures
 	if len(events) == 0 {
@@ -250,8 +248,8 @@ func imagesKept(n *facts.Node) (report.Evidence, bool) {
 	return facts.EventEvidence(events[len(events)-1], "the kubelet deleted all the images it could"), true
 }
 
-// measures says whether the signals behind a condition were measured.
-func measures(n *facts.Node, condition corev1.NodeConditionType) bool {
+// signalsMeasured reports whether the signals behind a condition were measured.
+func signalsMeasured(n *facts.Node, condition corev1.NodeConditionType) bool {
 	for _, p := range nodepressure.Thresholds(n) {
 		if nodepressure.ConditionOf(p.Name) == condition {
 			return true

@@ -9,7 +9,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// containerTool is what runs a node that is itself a container, as kind and k3d make them; "" for any other node.
+// containerTool returns the container engine that runs a kind or k3d node, and "" for any other node.
 func containerTool(n *facts.Node) string {
 	if n.Object == nil {
 		return ""

@@ -15,8 +15,7 @@ import (
 
 func init() { podRule(volumeFull, report.VolumeFull) }
 
-// volumeFull speaks of claims of a pod that have no room or no inodes left, by the kubelet's own figures. No node condition tells of
-// them, and the program only says "No space left on device".
+// volumeFull reports PersistentVolumeClaims without free space or inodes, from the kubelet's statistics. No node condition covers them.
 func volumeFull(c *facts.Pod) []report.Finding {
 	if c.Ended() || c.Node.Name == "" {
 		return nil
@@ -29,7 +28,8 @@ func volumeFull(c *facts.Pod) []report.Finding {
 	var out []report.Finding
 	for _, v := range pod.Volumes {
 		// A local volume is full when the node's disk is, and one that is only read may well be.
-		if v.Claim == nil || mountedBy(c, v.Name) == "" || stats.Node.Fs != nil && sameDisk(stats.Node.Fs, &v.FsStats) {
+		onNodefs := stats.Node.Fs != nil && sameDisk(stats.Node.Fs, &v.FsStats)
+		if v.Claim == nil || mountedBy(c, v.Name) == "" || onNodefs {
 			continue
 		}
 		left, all, field, unit := v.Available, v.Capacity, "availableBytes", func(n uint64) string { return check.Bytes(n) }
@@ -44,23 +44,26 @@ func volumeFull(c *facts.Pod) []report.Finding {
 			"Volume %s (PersistentVolumeClaim %s) has %s of %s free. Writes to it fail with \"No space left on device\".", v.Name, v.Claim.Name, unit(*left), unit(*all)),
 			report.Evidence{Source: nodepressure.StatsSource, Field: fmt.Sprintf("pods[%s].volume[%s].%s", c.Object.Name, v.Name, field), Value: fmt.Sprint(*left), Means: "of " + fmt.Sprint(*all)})
 		f.Headline = fmt.Sprintf("PersistentVolumeClaim %s has no %s left", v.Claim.Name, what)
-		if what == "inodes" && v.Available != nil && v.Capacity != nil && *v.Available > *v.Capacity/20 {
+		if what == "inodes" && hasSize(&v.FsStats) && *v.Available > *v.Capacity/20 {
 			f.Figures = []report.Figure{{Name: "space", Text: check.Bytes(*v.Available) + " free, but new files also need inodes"}}
 		}
-		f.Remedies = []report.Remedy{enlarge(v, what)}
+		f.Remedies = []report.Remedy{expandClaim(v, what)}
 		out = append(out, f)
 	}
 	return out
 }
 
-// usedUp says whether next to nothing is left.
+// usedUp reports whether less than 0.5% is left.
 func usedUp(left, all *uint64) bool {
-	const nothing = 200 // a part of so many
-	return left != nil && all != nil && *all >= nothing && *left < *all/nothing
+	const halfPercent = 200
+	if left == nil || all == nil {
+		return false
+	}
+	return *all >= halfPercent && *left < *all/halfPercent
 }
 
-// enlarge asks for half as much again. A file system that grows gets more inodes too.
-func enlarge(v kubeletstats.VolumeStats, what string) report.Remedy {
+// expandClaim expands the claim by half. A larger filesystem also has more inodes.
+func expandClaim(v kubeletstats.VolumeStats, what string) report.Remedy {
 	r := report.Remedy{
 		Summary: "Delete files from the volume, or expand the PersistentVolumeClaim if its StorageClass allows it.",
 		Effect:  "Most storage drivers expand a volume while the pod is running.",

@@ -11,8 +11,7 @@ import (
 
 func init() { nodeRule(devicesUnhealthy, report.DevicesUnhealthy) }
 
-// devicesUnhealthy speaks of devices that a node has and cannot give to pods: the kubelet
-// counts them in its capacity, and only healthy ones in what is allocatable.
+// devicesUnhealthy reports devices that count in a node's capacity but not in its allocatable, which includes only healthy ones.
 func devicesUnhealthy(n *nodeView) []report.Finding {
 	if n.Object == nil {
 		return nil

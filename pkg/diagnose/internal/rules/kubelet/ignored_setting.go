@@ -13,8 +13,8 @@ import (
 
 func init() { nodeRule(ignoredSetting, report.KubeletConfigInvalid) }
 
-// ignoredSetting speaks of settings in the kubelet's file that no kubelet has. It starts without them: what cannot be read strictly is
-// read once more, leaving out what is not known.
+// ignoredSetting reports unknown fields in the kubelet's configuration file. After strict decoding fails, the kubelet decodes
+// leniently and starts without them.
 func ignoredSetting(n *nodeView) []report.Finding {
 	if n.ConfigErr != nil || n.Config.Served {
 		return nil
@@ -45,7 +45,10 @@ func ignoredSetting(n *nodeView) []report.Finding {
 func (n *nodeView) renameSetting(from, to string) change.Steps {
 	var config map[string]any
 	data, _, err := n.KubeletConfig()
-	if err != nil || to == "" || strings.Contains(to, ".") || json.Unmarshal(data, &config) != nil || config[from] == nil || config[to] != nil {
+	if topLevel := to != "" && !strings.Contains(to, "."); err != nil || !topLevel {
+		return nil
+	}
+	if json.Unmarshal(data, &config) != nil || config[from] == nil || config[to] != nil {
 		return nil
 	}
 	return change.KubeletConfig(n.Name, map[string]any{from: nil, to: config[from]})

@@ -17,9 +17,8 @@ func init() {
 	startRule(checkpointInvalid, report.KubeletCheckpointInvalid)
 }
 
-// checkpointInvalid speaks of a checkpoint that the kubelet refuses at its
-// next start: corrupt, unreadable, of a form that this version does not read,
-// written under another policy, or with a content that is not this machine's.
+// checkpointInvalid reports a checkpoint that the kubelet rejects at its next start: corrupt, unreadable, in an unsupported format,
+// written under another policy, or inconsistent with this machine.
 func checkpointInvalid(n *nodeView) []report.Finding {
 	var out []report.Finding
 	for _, fault := range n.managers.CheckpointFaults() {
@@ -43,8 +42,7 @@ func checkpointInvalid(n *nodeView) []report.Finding {
 	return out
 }
 
-// podCheckpointInvalid says it in a pod's report too: the placement of its
-// containers then cannot be told.
+// podCheckpointInvalid repeats the finding in a pod's report, because its containers' placement is then unknown.
 func podCheckpointInvalid(c *podView) []report.Finding {
 	if c.Node.Name == "" || c.Ended() {
 		return nil
@@ -94,7 +92,7 @@ func (n *nodeView) checkpointFinding(fault managers.CheckpointFault) report.Find
 	return f
 }
 
-// notRestored is the kubelet's message for a checkpoint that it cannot take over.
+// notRestored is the kubelet's message for a checkpoint that it cannot restore.
 func notRestored(reason, manager, file string) string {
 	return fmt.Sprintf("could not restore state from checkpoint: %s, please drain this node and delete the %s checkpoint file %q before restarting Kubelet", reason, manager, file)
 }

@@ -16,8 +16,7 @@ func init() {
 	startRule(kubeletConfigInvalid, report.KubeletConfigInvalid)
 }
 
-// kubeletConfigInvalid speaks of a setting with which the kubelet does not
-// start: an option, a value, a pair of options or a feature gate.
+// kubeletConfigInvalid reports a setting that prevents the kubelet from starting: an option, a value, a pair of options or a feature gate.
 func kubeletConfigInvalid(n *nodeView) []report.Finding {
 	var out []report.Finding
 	for _, fault := range n.managers.StartFaults() {
@@ -44,10 +43,10 @@ func kubeletConfigInvalid(n *nodeView) []report.Finding {
 	return out
 }
 
-// podStartFaults say in a pod's report on what the node's kubelet fails to
-// start, where none answers: the pod then waits for it, whatever its own state.
+// podStartFaults reports, for a pod on a NotReady node, why that node's kubelet does not start.
 func podStartFaults(c *podView) []report.Finding {
-	if _, up, known := c.Node.Ready(); c.Node.Name == "" || c.Ended() || up || !known {
+	_, up, known := c.Node.Ready()
+	if kubeletDown := known && !up; !kubeletDown || c.Node.Name == "" || c.Ended() {
 		return nil
 	}
 	var out []report.Finding

@@ -75,7 +75,7 @@ func exclusiveCPUs(c *podView) []report.Finding {
 		} else if pinned.By != managers.Kubelet {
 			f.Headline += fmt.Sprintf(", set by %s", pinned.By)
 		}
-		f.Figures = append(c.ownersBeside(k.Name), c.host.servicesOn(set)...)
+		f.Figures = append(c.ownersBeside(k.Name), c.host.hostProcessFigures(set)...)
 		if _, _, read := c.LiveCPUs(k.Name); !read && k.Running() {
 			f.Remedies = []report.Remedy{{Summary: "Verify which CPUs the container runs on. The checkpoint is fine, but the cgroup was not read.",
 				Steps: change.Inspect(c.Object.Namespace, "exec", c.Object.Name, "-c", k.Name, "--", "grep", "Cpus_allowed_list", "/proc/self/status")}}

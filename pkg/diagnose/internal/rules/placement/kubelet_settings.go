@@ -47,7 +47,7 @@ func CheckSettings(pod *facts.Pod, findings []report.Finding) {
 	}
 }
 
-// makeRoomFirst is what lets a setting pass under which the node would reject the pod. It has no edit to apply too early.
+// makeRoomFirst is the advice for a setting under which the node would reject the pod now. It has no edit, which could be applied too early.
 func makeRoomFirst(setting report.Remedy) report.Remedy {
 	return report.Remedy{Short: "free one NUMA node",
 		Summary: "First free enough on one NUMA node, by moving other pods or lowering this pod's requests: the node would now reject the recreated pod. Only then: " + setting.Summary}
@@ -63,7 +63,7 @@ func recreate(n *managers.Node, pod *facts.Pod) (*facts.Pod, *report.Check) {
 		return nil, nodefix.NotChecked("CheckpointMustBeDeleted", "The kubelet starts with this edit only on a drained node without its checkpoint, so the placement is not predicted.")
 	}
 	m, err := n.ReplayInput()
-	if err != nil || n.PodsErr != nil || len(n.UnknownDevices(pod.Object)) > 0 || !m.Budget.Spend(m.Config) {
+	if unread := err != nil || n.PodsErr != nil; unread || len(n.UnknownDevices(pod.Object)) > 0 || !m.Budget.Spend(m.Config) {
 		return nil, nodefix.NotChecked(nodefix.ReplayUnavailable, "The pod's admission could not be replayed with this edit.")
 	}
 	var result node.Result

@@ -174,7 +174,7 @@ func claimNotAllocated(c *podView) []report.Finding {
 		return nil
 	}
 	for _, claim := range managers.PodClaims(c.Node, c.Object) {
-		if claim.Allocated || !claim.Read && !claim.Missing {
+		if unknown := !claim.Read && !claim.Missing; claim.Allocated || unknown {
 			continue
 		}
 		state, fix := "was never allocated", "Recreate the pod without spec.nodeName, so that the scheduler allocates the claim. Use a nodeSelector to choose the node."

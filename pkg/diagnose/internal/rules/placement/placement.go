@@ -33,7 +33,7 @@ func nodeReplayed(n *nodeView) []report.Finding {
 			f.Figures = append(f.Figures, report.Figure{Name: "unknown", Text: "their cores and NUMA nodes, and why the kubelet chose them"})
 			f.Because = []report.Evidence{n.FileEvidence(facts.CPUStatePath, "entries", f.Figures[0].Text, "the CPU assignments")}
 		} else {
-			n.tellWithheld(&f)
+			n.inferExclusiveCPUs(&f)
 		}
 		return []report.Finding{f}
 	}
@@ -47,7 +47,7 @@ func nodeReplayed(n *nodeView) []report.Finding {
 		}
 	}
 	if len(open) > 0 {
-		return n.openFindings(e.Explanation, holders, open)
+		return n.mismatchFindings(e.Explanation, holders, open)
 	}
 	f := report.NewFinding(report.PlacementReplayed, report.Proven, n.Subject(), "", n.placementEvidence(holders)...)
 	if !n.RulesExact {
@@ -79,9 +79,8 @@ func nodeReplayed(n *nodeView) []report.Finding {
 	return []report.Finding{f}
 }
 
-// openFindings gives one finding about the node for each verdict that is not
-// plain.
-func (n *nodeView) openFindings(e history.Explanation, holders, open []history.Step) []report.Finding {
+// mismatchFindings returns one node finding for each kind of placement that the replay does not reproduce.
+func (n *nodeView) mismatchFindings(e history.Explanation, holders, open []history.Step) []report.Finding {
 	byCode := map[report.Code][]report.Finding{}
 	for _, s := range open {
 		for i := range n.Pods {
@@ -106,10 +105,10 @@ func (n *nodeView) openFindings(e history.Explanation, holders, open []history.S
 		if code == report.PlacementNeedsGonePods {
 			f.Headline = fmt.Sprintf("the placement of %s depends on pods that were since deleted", check.Plural(len(list), "pod"))
 		}
-		const most = 8
+		const maxPods = 8
 		for i, one := range list {
 			f.Cap(one.Confidence)
-			if i < most {
+			if i < maxPods {
 				f.Summary += fmt.Sprintf(" Pod %s/%s: %s", one.Subject.Namespace, one.Subject.Name, strings.ToLower(one.Summary[:1])+one.Summary[1:])
 				f.Because = append(f.Because, one.Because...)
 			}
@@ -117,16 +116,15 @@ func (n *nodeView) openFindings(e history.Explanation, holders, open []history.S
 				f.Reason, f.Arithmetic, f.Remedies = one.Reason, one.Arithmetic, one.Remedies
 			}
 		}
-		if len(list) > most {
-			f.Summary += fmt.Sprintf(" The same applies to %d more.", len(list)-most)
+		if len(list) > maxPods {
+			f.Summary += fmt.Sprintf(" The same applies to %d more.", len(list)-maxPods)
 		}
 		out = append(out, f)
 	}
 	return out
 }
 
-// placementEvidence quotes the pool and the first of the holders; the facts
-// have all of them.
+// placementEvidence quotes the policies, the shared pool and the first pods with exclusive CPUs or pinned memory.
 func (n *nodeView) placementEvidence(holders []history.Step) []report.Evidence {
 	out := []report.Evidence{
 		n.ConfigEvidence("cpuManagerPolicy", n.Config.CPUManagerPolicy, "the policy that assigns CPUs"),
@@ -138,9 +136,9 @@ func (n *nodeView) placementEvidence(holders []history.Step) []report.Evidence {
 			out = append(out, n.FileEvidence(facts.CPUStatePath, "defaultCpuSet", state.Default.String(), "the shared pool, as replayed"))
 		}
 	}
-	const most = 8
+	const maxPods = 8
 	for i, s := range holders {
-		if i == most {
+		if i == maxPods {
 			break
 		}
 		for _, file := range []struct {
@@ -156,8 +154,7 @@ func (n *nodeView) placementEvidence(holders []history.Step) []report.Evidence {
 	return out
 }
 
-// nodeDiffers keeps of it, for the report about the node itself, only what is
-// wrong beyond doubt.
+// nodeDiffers is [nodeReplayed] reduced to proven mismatches, for the report on the node itself.
 func nodeDiffers(n *nodeView) []report.Finding {
 	if n.Config.CPUManagerPolicy != "static" && n.Config.MemoryManagerPolicy != "Static" {
 		return nil

@@ -9,15 +9,16 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// servicesOn says that services of the node may run on CPUs that a container owns: the kubelet keeps other pods off them, and nothing
-// else. Where processes outside of the pods' cgroups were read, it names them.
-func (n *nodeView) servicesOn(set cpuset.Set) []report.Figure {
+// hostProcessFigures warns that host services can run on a container's exclusive CPUs, because the kubelet excludes only other pods.
+// It names the processes if they were read.
+func (n *nodeView) hostProcessFigures(set cpuset.Set) []report.Figure {
 	const keptOff = " can also run on these CPUs: the kubelet excludes only pods (isolcpus, or CPUAffinity in systemd's system.conf, excludes services)"
 	processes, _ := n.Processes()
 	first, others, known := "", 0, false
 	for _, p := range processes {
 		allowed, err := cpuset.Parse(p.CPUsAllowed)
-		if err != nil || p.CPUsAllowed == "" || !p.HasMemory || p.Cgroup == "" || cgroup.ParsePath(p.Cgroup).PodUID != "" {
+		hostProcess := p.HasMemory && p.Cgroup != "" && cgroup.ParsePath(p.Cgroup).PodUID == ""
+		if err != nil || p.CPUsAllowed == "" || !hostProcess {
 			continue
 		}
 		known = true

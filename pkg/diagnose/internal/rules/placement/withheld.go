@@ -10,8 +10,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// tellWithheld says, where no checkpoint was read, which CPUs are given away by the cpuset of a container that shares the rest.
-func (n *nodeView) tellWithheld(f *report.Finding) {
+// inferExclusiveCPUs derives the exclusively assigned CPUs from the cpuset of a container in the shared pool, when no checkpoint was read.
+func (n *nodeView) inferExclusiveCPUs(f *report.Finding) {
 	topo, err := n.Topology()
 	if static, _ := n.StaticCPU(); err != nil || !static {
 		return
