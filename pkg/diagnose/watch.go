@@ -22,12 +22,12 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// This file answers the command verify: did a fix that was applied work? The files verify*.go check a fix before it is printed.
+// This file answers the command verify: did a fix that was applied work?
 
 // WatchedPods is how many pods of a workload a watch samples and explains. Of the others it reads the status.
 const WatchedPods = 10
 
-// WatchOptions say what a watch is of, and how long it takes.
+// WatchOptions select the subject and the duration of a watch.
 type WatchOptions struct {
 	// Of is a workload, or a pod by [workload.Pod].
 	Of workload.Ref
@@ -38,14 +38,14 @@ type WatchOptions struct {
 // Watch follows a pod or a workload after a fix, one snapshot at a time.
 type Watch struct{ log *watch.Log }
 
-// NewWatch has seen nothing yet.
+// NewWatch returns an empty watch.
 func NewWatch(o WatchOptions) *Watch {
 	return &Watch{&watch.Log{Ref: o.Of, For: o.For, RolloutTimeout: o.RolloutTimeout}}
 }
 
 // Observe takes in the subject, its pods and any history of them. The error says that the subject cannot be verified.
 func (w *Watch) Observe(s *snapshot.Snapshot) error {
-	o, pods, err := watched(s, &w.log.Ref)
+	o, pods, err := subjectOf(s, &w.log.Ref)
 	if err == nil {
 		err = w.log.Observe(s, o, pods)
 	}
@@ -94,8 +94,8 @@ func (w *Watch) AddTo(s *snapshot.Snapshot, interrupted bool) (*snapshot.Snapsho
 	return s.WithFile(workload.WatchFile, append(data, '\n'))
 }
 
-// watched finds the subject, nil for a pod or a custom kind, and its pods. It completes the namespace.
-func watched(s *snapshot.Snapshot, ref *workload.Ref) (*facts.Workload, []corev1.Pod, error) {
+// subjectOf finds the subject, nil for a pod or a custom kind, and its pods. It completes the namespace.
+func subjectOf(s *snapshot.Snapshot, ref *workload.Ref) (*facts.Workload, []corev1.Pod, error) {
 	if ref.IsPod() {
 		pods, err := s.Pods()
 		if err != nil {
@@ -132,9 +132,9 @@ func watched(s *snapshot.Snapshot, ref *workload.Ref) (*facts.Workload, []corev1
 	return o, found.Pods, nil
 }
 
-// Watched says whether a fix worked, by the watch that the snapshot ends. A snapshot without one is a watch of a single moment.
+// Watched reports whether a fix worked, from the watch recorded in the snapshot. A snapshot without one is a watch of a single moment.
 func Watched(s *snapshot.Snapshot, o WatchOptions) (report.Report, error) {
-	if _, _, err := watched(s, &o.Of); err != nil {
+	if _, _, err := subjectOf(s, &o.Of); err != nil {
 		return report.Report{}, err
 	}
 	log, err := watch.Read(s, o.Of)
@@ -145,7 +145,7 @@ func Watched(s *snapshot.Snapshot, o WatchOptions) (report.Report, error) {
 	w.Sample(s)
 	w.Inspect(s)
 	v := w.log.Judge()
-	c, q := w.deciding(s, &v)
+	c, q := w.decidingPod(s, &v)
 	verification := v.Verification()
 	findings, answer := watchQuestion(s, c, q, &v, verification).Answer()
 	r := report.Report{APIVersion: report.APIVersion, Kind: report.VerifyReport, Metadata: report.Metadata{Namespace: o.Of.Namespace, Name: o.Of.Name, UID: string(w.log.UID)},
@@ -156,9 +156,9 @@ func Watched(s *snapshot.Snapshot, o WatchOptions) (report.Report, error) {
 	return r, nil
 }
 
-// deciding runs the rules of explain on the watched pods. It returns the first pod in which they overrule the samples, or else the first
+// decidingPod runs the rules of explain on the watched pods. It returns the first pod in which they overrule the samples, or else the first
 // of all, with its question. The pod is nil if there is none.
-func (w *Watch) deciding(s *snapshot.Snapshot, v *watch.Verdict) (*facts.Pod, check.Question) {
+func (w *Watch) decidingPod(s *snapshot.Snapshot, v *watch.Verdict) (*facts.Pod, check.Question) {
 	ask := func(pod *corev1.Pod) (*facts.Pod, check.Question) {
 		c := facts.NewPod(facts.NewNode(s, pod.Spec.NodeName, time.Time{}), pod)
 		q := podQuestion(c, Options{History: &History{}}) // the watch has weighed the history
@@ -192,7 +192,7 @@ func (w *Watch) deciding(s *snapshot.Snapshot, v *watch.Verdict) (*facts.Pod, ch
 func watchQuestion(s *snapshot.Snapshot, c *facts.Pod, q check.Question, v *watch.Verdict, verification *report.Verification) check.Question {
 	q.Combine = append(q.Combine, func(findings []report.Finding) []report.Finding {
 		if findings = v.Add(c, findings); v.State == report.StateFixed && c != nil {
-			findings[len(findings)-1].Remedies = settling(c, v, findings)
+			findings[len(findings)-1].Remedies = settleRemedies(c, v, findings)
 		}
 		return findings
 	})
@@ -215,20 +215,20 @@ func watchQuestion(s *snapshot.Snapshot, c *facts.Pod, q check.Question, v *watc
 	return q
 }
 
-// settling are the fixes that bring the limits and requests down to what was measured. That of CPU leads if the fix was about CPU.
-func settling(c *facts.Pod, v *watch.Verdict, findings []report.Finding) []report.Remedy {
-	var ofCPU []report.Remedy
+// settleRemedies are the fixes that bring the limits and requests down to what was measured. That of CPU leads if the fix was about CPU.
+func settleRemedies(c *facts.Pod, v *watch.Verdict, findings []report.Finding) []report.Remedy {
+	var cpuFixes []report.Remedy
 	for i, f := range findings {
 		if f.Reason == cputime.RequestDiffersFromUsage && v.EvenCPU(f.Subject.Container) {
-			ofCPU = append(ofCPU, f.Remedies[0])
+			cpuFixes = append(cpuFixes, f.Remedies[0])
 		}
 		if f.Plays() == report.RoleHealthy { // they rest on one sample of one pod
 			findings[i].Remedies = nil
 		}
 	}
-	ofMemory := memory.Settle(c, v.Demands())
+	memoryFixes := memory.Settle(c, v.Demands())
 	if v.RaisedCPU() {
-		return append(ofCPU, ofMemory...)
+		return append(cpuFixes, memoryFixes...)
 	}
-	return append(ofMemory, ofCPU...)
+	return append(memoryFixes, cpuFixes...)
 }

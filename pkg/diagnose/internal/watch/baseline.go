@@ -69,8 +69,11 @@ type limits struct {
 	known       bool
 }
 
-func (c limits) raised() bool  { return c.known && c.before > 0 && (c.now == 0 || c.now > c.before) }
-func (c limits) lowered() bool { return c.known && c.now > 0 && (c.before == 0 || c.now < c.before) }
+func (c limits) raised() bool  { return c.known && isLower(c.before, c.now) }
+func (c limits) lowered() bool { return c.known && isLower(c.now, c.before) }
+
+// isLower compares two limits, of which 0 is unlimited.
+func isLower(a, b uint64) bool { return a > 0 && (b == 0 || a < b) }
 
 // limitsOf compares two templates, or without an earlier one an old pod with a new one.
 func (l *Log) limitsOf(k *Container) (memory, cpu limits) {

@@ -111,7 +111,8 @@ func (v *Verdict) confidence() report.Confidence {
 		return report.Proven
 	case slices.ContainsFunc(runs, func(r run) bool {
 		return !slices.ContainsFunc(runs, func(o run) bool {
-			return o.Name == r.Name && (o.Stored != nil || len(o.series) > 0 && o.series[0].Source != FromMetrics)
+			hasCounters := len(o.series) > 0 && o.series[0].Source != FromMetrics
+			return o.Name == r.Name && (o.Stored != nil || hasCounters)
 		})
 	}):
 		return report.Possible // neither throttling nor the kill of a single process would have shown
@@ -202,16 +203,16 @@ func (v *Verdict) Describe(d *check.Draft) {
 
 // throttledFigure shows what a higher CPU limit was meant to change, for the container that is still throttled most.
 func (v *Verdict) throttledFigure(all []report.WatchedContainer) []report.Figure {
-	var most *float64
+	var highest *float64
 	for _, k := range all {
 		if k.Throttled != nil {
-			most = higher(most, *k.Throttled)
+			highest = higher(highest, *k.Throttled)
 		}
 	}
-	if most == nil || !v.RaisedCPU() {
+	if highest == nil || !v.RaisedCPU() {
 		return nil
 	}
-	return []report.Figure{{Name: "throttled", Share: most, Text: "in " + check.Percent(*most) + " of CFS periods"}}
+	return []report.Figure{{Name: "throttled", Share: highest, Text: "in " + check.Percent(*highest) + " of CFS periods"}}
 }
 
 // usageFigures show that many containers, those that use most memory.

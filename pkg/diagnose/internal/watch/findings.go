@@ -18,17 +18,18 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// Excuse marks the findings of the rules that are about failures from before the watch, which the watch has put to the test.
+// Excuse downgrades the findings about failures from before the watch, which the watch has since tested.
 func (l *Log) Excuse(c *facts.Pod, findings []report.Finding) []report.Finding {
 	p := l.entry(c)
 	for i, f := range findings {
-		of := func(e End) bool { return cmp.Or(f.Subject.Container, e.Container) == e.Container }
-		ofEnd := f.Category() == report.CategoryOOMKill || f.Category() == report.CategoryTerminated
-		if !ofEnd || slices.ContainsFunc(p.Ends, func(e End) bool { return of(e) && !e.Earlier }) {
+		sameContainer := func(e End) bool { return cmp.Or(f.Subject.Container, e.Container) == e.Container }
+		aboutExit := f.Category() == report.CategoryOOMKill || f.Category() == report.CategoryTerminated
+		if !aboutExit || slices.ContainsFunc(p.Ends, func(e End) bool { return sameContainer(e) && !e.Earlier }) {
 			continue
 		}
 		k := cmp.Or(p.Container(f.Subject.Container), &Container{})
-		if k.Kills <= k.KillsBefore && (k.Kills > 0 || !f.Code.Has(report.ChildProcess) && slices.ContainsFunc(p.Ends, of)) {
+		earlierExit := !f.Code.Has(report.ChildProcess) && slices.ContainsFunc(p.Ends, sameContainer)
+		if k.Kills <= k.KillsBefore && (k.Kills > 0 || earlierExit) {
 			findings[i].Severity, findings[i].Past, findings[i].Remedies = report.Info, true, nil
 		}
 	}
@@ -50,10 +51,11 @@ func IsProblem(f report.Finding) bool {
 
 // ToExplain are the pods that the rules should see, the one that decides first. Else that is the one with the highest peak, which a
 // lower limit has to hold. Pods of earlier revisions matter only if the rollout has stopped short of them.
-func (v *Verdict) ToExplain(most int) []*Pod {
+func (v *Verdict) ToExplain(limit int) []*Pod {
 	var pods []*Pod
 	for _, p := range v.log.pods(true) {
-		if p.Live && (p.sampled() || len(pods) < most) || v.log.Rollout.Complete {
+		selected := p.Live && (p.sampled() || len(pods) < limit)
+		if selected || v.log.Rollout.Complete {
 			pods = append(pods, p)
 		}
 	}
@@ -65,7 +67,7 @@ func (v *Verdict) ToExplain(most int) []*Pod {
 	}
 	slices.SortStableFunc(pods, func(a, b *Pod) int { return cmp.Compare(peak(b), peak(a)) })
 	switch {
-	case v.State == report.StateFailing, v.State == report.StateWorse:
+	case v.failed():
 		pods = nil
 	case v.Reason == RolloutIncomplete && v.Final && v.log.RolledOut.IsZero():
 		pods = slices.DeleteFunc(slices.Clone(v.before.old), func(p *Pod) bool { return !p.Live })
@@ -74,15 +76,20 @@ func (v *Verdict) ToExplain(most int) []*Pod {
 	if v.Pod != nil {
 		pods = slices.Insert(slices.DeleteFunc(pods, func(p *Pod) bool { return p == v.Pod }), 0, v.Pod)
 	}
-	return pods[:min(len(pods), most)]
+	return pods[:min(len(pods), limit)]
 }
 
 // Weigh lets a problem that the rules found overrule the samples, and reports whether it did. A pod that is still starting is left alone.
 func (v *Verdict) Weigh(c *facts.Pod, findings []report.Finding) bool {
 	p := v.log.entry(c)
 	i := slices.IndexFunc(findings, IsProblem)
-	starting := p.Revision == v.log.Rollout.Revision && (v.log.RolledOut.IsZero() || p.Created.After(v.log.RolledOut) && !p.Ready)
-	if i < 0 || starting || !p.Live && !v.log.Rollout.Complete || v.State == report.StateFailing || v.State == report.StateWorse {
+	startedLate := p.Created.After(v.log.RolledOut) && !p.Ready
+	starting := p.Revision == v.log.Rollout.Revision && (v.log.RolledOut.IsZero() || startedLate)
+	leftOver := !p.Live && !v.log.Rollout.Complete
+	if starting || leftOver {
+		return false
+	}
+	if i < 0 || v.failed() {
 		return false
 	}
 	f, reason := findings[i], FindingRemains
@@ -115,7 +122,7 @@ func (v *Verdict) Add(c *facts.Pod, findings []report.Finding) []report.Finding 
 		return append(findings, f)
 	case v.Reason == MemoryLeak:
 		return v.addLeak(c, findings)
-	case c != nil && v.Reason == Throttled && v.load.Periods > 0 && !slices.ContainsFunc(findings, func(f report.Finding) bool { return IsProblem(f) && f.Code.Group() != report.GroupPlacement }):
+	case c != nil && v.onlySamplesShowThrottling(findings):
 		k := profile.Named(c, v.Container.Name).Container
 		wall, quota := time.Duration(min(v.load.WallUsec, 1<<50))*time.Microsecond, cputime.QuotaFor(c, k.Resources.Limits.Cpu().AsApproximateFloat64())
 		m := cputime.FromCounters(cputime.Sample, v.load.grown, wall, quota, v.evidence()...)
@@ -127,6 +134,12 @@ func (v *Verdict) Add(c *facts.Pod, findings []report.Finding) []report.Finding 
 		return findings
 	}
 	return append(findings, v.unexplained(c))
+}
+
+// onlySamplesShowThrottling reports whether the watch measured throttling that no rule reports.
+func (v *Verdict) onlySamplesShowThrottling(findings []report.Finding) bool {
+	explained := slices.ContainsFunc(findings, func(f report.Finding) bool { return IsProblem(f) && f.Code.Group() != report.GroupPlacement })
+	return v.Reason == Throttled && v.load.Periods > 0 && !explained
 }
 
 // Owns reports whether a finding is the one that [Verdict.Add] made to lead.
@@ -164,7 +177,7 @@ func (v *Verdict) unexplained(c *facts.Pod) report.Finding {
 		look = v.log.Workload.Object
 	}
 	f.Remedies = []report.Remedy{{Summary: "Check its events for the cause.", Steps: change.Describe(look)}}
-	if ofMemory := v.Reason == OOMKilled || v.Reason == ProcessOOMKilled || v.Reason == Thrashing; ofMemory && c != nil && v.Container != nil {
+	if aboutMemory := v.Reason == OOMKilled || v.Reason == ProcessOOMKilled || v.Reason == Thrashing; aboutMemory && c != nil && v.Container != nil {
 		if more, ok := memsize.Raise(c, profile.Named(c, v.Container.Name).Container, false, memsize.Need{}); ok {
 			f.Remedies = []report.Remedy{more}
 		}

@@ -53,13 +53,14 @@ func growthOf(series []Sample, limit uint64, suspect bool) Growth {
 	}
 	rate := func(i int) float64 { return (low[i] - low[i-1]) / max(begins[i].Sub(begins[i-1]).Seconds(), 1) }
 	g := Growth{Trend: Flat, Now: series[n-1].Held, Span: series[n-1].At.Sub(series[0].At)}
-	least, horizon := float64(noticeable), day
+	minGrowth, horizon := float64(noticeable), day
 	if suspect {
-		least, horizon = slight, 7*day
+		minGrowth, horizon = slight, 7*day
 	}
 	lately := max(low[3]-low[2], float64(g.Now)-high[2])
+	keepsPace := rate(1) > 0 && rate(2) > 0 && rate(3) >= 0.6*rate(2)
 	switch {
-	case rate(1) > 0 && rate(2) > 0 && rate(3) >= 0.6*rate(2) && low[3]-low[2] >= least:
+	case keepsPace && low[3]-low[2] >= minGrowth:
 		if g.Trend, g.PerSecond = Steady, rate(3); pauses(series[n-max(n/8, 2):], g.PerSecond) {
 			g.Trend = Rising
 		}

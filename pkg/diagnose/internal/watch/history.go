@@ -29,14 +29,14 @@ func (s *Stored) span() time.Duration {
 	return s.Memory[len(s.Memory)-1].At.Sub(s.Memory[0].At)
 }
 
-// AddHistory takes in the present runs of the pods that exist, and the last OOM kill of those that are gone.
+// AddHistory records the present runs of the pods that exist, and the last OOM kill of those that are gone.
 func (l *Log) AddHistory(h *prometheus.History) {
 	if h == nil || h.Partial || l.closed {
 		return
 	}
 	for _, name := range h.Pods() {
 		i := slices.IndexFunc(l.Pods, func(p Pod) bool { return p.Name == name.Name })
-		if name.Namespace != l.Ref.Namespace || i < 0 && !l.mayHaveHad(name.Name) {
+		if name.Namespace != l.Ref.Namespace || (i < 0 && !l.couldOwn(name.Name)) {
 			continue
 		}
 		for _, container := range h.Containers(name) {
@@ -62,7 +62,8 @@ func livesOf(h *prometheus.History, pod types.NamespacedName, container string) 
 func (l *Log) addStoredFailure(h *prometheus.History, pod types.NamespacedName, container string, until time.Time) {
 	lives := livesOf(h, pod, container)
 	for _, end := range h.Ends(pod, container) {
-		if !end.Killed() || end.At.After(until) || l.StoredFailure != nil && !end.At.After(l.StoredFailure.At) {
+		superseded := l.StoredFailure != nil && !end.At.After(l.StoredFailure.At)
+		if !end.Killed() || end.At.After(until) || superseded {
 			continue
 		}
 		l.StoredFailure = &End{Container: container, Reason: facts.ReasonOOMKilled, At: end.At.UTC(), Earlier: true}
@@ -78,7 +79,8 @@ func (c *Container) addHistory(h *prometheus.History, pod types.NamespacedName, 
 	hadLimits := func(at time.Time) bool {
 		memory, _ := h.Limit(string(corev1.ResourceMemory), pod, c.Name, at)
 		cpus, _ := h.Limit(string(corev1.ResourceCPU), pod, c.Name, at)
-		return !resized || memory == float64(c.MemoryLimit) && math.Round(1000*cpus) == float64(c.MilliCPU)
+		sameLimits := memory == float64(c.MemoryLimit) && math.Round(1000*cpus) == float64(c.MilliCPU)
+		return !resized || sameLimits
 	}
 	lives := livesOf(h, pod, c.Name)
 	if len(lives) == 0 {
@@ -86,7 +88,8 @@ func (c *Container) addHistory(h *prometheus.History, pod types.NamespacedName, 
 	}
 	points, next := lives[len(lives)-1].Points, now
 	first := len(points)
-	for first > 0 && points[first-1].At().After(c.Started) && next.Sub(points[first-1].At()) <= h.Silence() && hadLimits(points[first-1].At()) {
+	continuesRun := func(at time.Time) bool { return at.After(c.Started) && next.Sub(at) <= h.Silence() && hadLimits(at) }
+	for first > 0 && continuesRun(points[first-1].At()) {
 		first--
 		next = points[first].At()
 	}
@@ -117,8 +120,8 @@ func (c *Container) addHistory(h *prometheus.History, pod types.NamespacedName, 
 	}
 }
 
-// mayHaveHad reports whether a pod that is gone had a name that the subject gives its pods.
-func (l *Log) mayHaveHad(pod string) bool {
+// couldOwn reports whether a pod that is gone had a name that the subject gives its pods.
+func (l *Log) couldOwn(pod string) bool {
 	if l.Ref.IsPod() || l.Ref.Kind.IsCustom() {
 		return false
 	}

@@ -135,7 +135,7 @@ func Read(s *snapshot.Snapshot, ref workload.Ref) (*Log, error) {
 		switch err := cmp.Or(err, records.Decode(l)); {
 		case errors.Is(err, io.EOF) && !first:
 			return found, nil
-		case err != nil || len(l.Pods) > mostPods:
+		case err != nil || len(l.Pods) > maxPods:
 			return nil, fmt.Errorf("%s is not the record of a watch", workload.WatchFile)
 		case l.Subject == ref.String():
 			found = l
@@ -143,10 +143,10 @@ func Read(s *snapshot.Snapshot, ref workload.Ref) (*Log, error) {
 	}
 }
 
-// mostPods bounds a log, as a controller can create failing pods without end.
-const mostPods = 2000
+// maxPods bounds a log, as a controller can create failing pods without end.
+const maxPods = 2000
 
-// Observe takes in the subject's object, nil for a pod, and its pods. The error says that the subject cannot be verified.
+// Observe records the subject's object, nil for a pod, and its pods. The error says that the subject cannot be verified.
 func (l *Log) Observe(s *snapshot.Snapshot, o *facts.Workload, pods []corev1.Pod) error {
 	var uid types.UID
 	if l.Workload = o; o != nil {
@@ -183,7 +183,10 @@ func (l *Log) Observe(s *snapshot.Snapshot, o *facts.Workload, pods []corev1.Pod
 	for i := range pods {
 		if p := l.pod(&pods[i]); p != nil {
 			l.update(p, &pods[i])
-			p.LostReadiness = p.LostReadiness || wasReady[p.UID] && p.Live && !p.Ready && !l.RolledOut.IsZero() && pods[i].Spec.RestartPolicy == corev1.RestartPolicyAlways
+			becameUnready := wasReady[p.UID] && p.Live && !p.Ready
+			if becameUnready && !l.RolledOut.IsZero() && pods[i].Spec.RestartPolicy == corev1.RestartPolicyAlways {
+				p.LostReadiness = true
+			}
 		}
 	}
 	if l.Rollout.Done && l.RolledOut.IsZero() {
@@ -197,11 +200,11 @@ func (l *Log) pod(pod *corev1.Pod) *Pod {
 	if i := slices.IndexFunc(l.Pods, func(p Pod) bool { return p.UID == pod.UID && p.Name == pod.Name }); i >= 0 {
 		return &l.Pods[i]
 	}
-	if len(l.Pods) == mostPods {
+	if len(l.Pods) == maxPods {
 		return nil
 	}
 	// API servers before 1.33 do not count the generations of a pod.
-	resized := pod.Generation > 1 || pod.Generation == 0 && l.Ref.IsPod()
+	resized := pod.Generation > 1 || (pod.Generation == 0 && l.Ref.IsPod())
 	l.Pods = append(l.Pods, Pod{Name: pod.Name, UID: pod.UID, Created: pod.CreationTimestamp.UTC(), Resized: resized, Revision: facts.RevisionOfPod(l.Ref.Kind, pod)})
 	return &l.Pods[len(l.Pods)-1]
 }
@@ -226,7 +229,7 @@ func (l *Log) pods(latest bool) []*Pod {
 }
 
 // ToSample names the pods whose usage is worth reading, at most so many. Those that were sampled before stay among them.
-func (l *Log) ToSample(most int) []string {
+func (l *Log) ToSample(limit int) []string {
 	var old, more []string
 	for _, p := range l.pods(true) {
 		switch {
@@ -237,7 +240,7 @@ func (l *Log) ToSample(most int) []string {
 		}
 	}
 	all := append(old, more...)
-	return all[:min(len(all), most)]
+	return all[:min(len(all), limit)]
 }
 
 func (p *Pod) sampled() bool {
@@ -253,6 +256,7 @@ func (p *Pod) justFinished(now time.Time) bool {
 func (l *Log) Hurried() bool {
 	return slices.ContainsFunc(l.pods(true), func(p *Pod) bool {
 		young := l.Now.Sub(p.Created) < 5*time.Minute
-		return p.Live && young && (l.Rollout.Batch || slices.ContainsFunc(p.Containers, func(k Container) bool { return k.Init && k.Finished.IsZero() }))
+		shortLived := l.Rollout.Batch || slices.ContainsFunc(p.Containers, func(k Container) bool { return k.Init && k.Finished.IsZero() })
+		return p.Live && young && shortLived
 	})
 }

@@ -30,7 +30,7 @@ func Offer(c *facts.Pod, findings []report.Finding) {
 				if ref.Kind.Group == workload.Job.Group { // it is watched until it completes
 					lasted = 0
 				}
-				findings[i].Remedies[j].Verify = Command(ref, min(2*lasted, mostNeeded)).String()
+				findings[i].Remedies[j].Verify = Command(ref, min(2*lasted, maxNeeded)).String()
 			}
 		}
 	}

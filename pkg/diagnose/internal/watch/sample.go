@@ -58,7 +58,7 @@ func (s *Sample) setCounters(c cgroup.CPUCounters, millis int64) {
 	}
 }
 
-// Sample takes in the usage that a snapshot has of the pods of the latest revision.
+// Sample records the usage that a snapshot has of the pods of the latest revision.
 func (l *Log) Sample(s *snapshot.Snapshot) {
 	pods, _ := s.Pods()
 	nodes := map[string]*facts.Node{}
@@ -88,7 +88,8 @@ func (l *Log) samplePod(p *Pod, c *facts.Pod) {
 			continue
 		}
 		r := read(c, k, m)
-		if len(to.Samples) == 0 && to.Kills == 0 && p.Resized && to.Started.Before(l.Started) {
+		firstReading := len(to.Samples) == 0 && to.Kills == 0
+		if firstReading && p.Resized && to.Started.Before(l.Started) {
 			to.KillsBefore = r.kills
 		}
 		to.Kills, to.Cache = max(to.Kills, r.kills), max(to.Cache, r.Total-min(r.Total, r.Held))
@@ -99,7 +100,7 @@ func (l *Log) samplePod(p *Pod, c *facts.Pod) {
 	}
 }
 
-// Inspect takes in the ceilings of the programs, from a snapshot that has their command lines. Replicas share them.
+// Inspect records the ceilings of the programs, from a snapshot that has their command lines. Replicas share them.
 func (l *Log) Inspect(s *snapshot.Snapshot) {
 	v := l.Judge()
 	pods, _ := s.Pods()
@@ -170,36 +171,36 @@ func (r *reading) readGroup(c *facts.Pod, k facts.Container, g cgroup.Group) {
 	}
 }
 
-// mostSamples bounds those of a container. A longer watch keeps them further apart.
-const mostSamples = 400
+// maxSamples bounds those of a container. A longer watch keeps them further apart.
+const maxSamples = 400
 
 func (c *Container) add(s Sample) {
 	if n := len(c.Samples); n > 0 {
 		last := c.Samples[n-1]
 		repeated := s.Source == last.Source && s.Millis != 0 && s.Millis == last.Millis // a kubelet has not read the cgroup again
-		if repeated || s.At.Sub(last.At) < s.At.Sub(c.Samples[0].At)/mostSamples {
+		if repeated || s.At.Sub(last.At) < s.At.Sub(c.Samples[0].At)/maxSamples {
 			return
 		}
 	}
-	if len(c.Samples) >= mostSamples {
-		for i := range mostSamples / 2 {
+	if len(c.Samples) >= maxSamples {
+		for i := range maxSamples / 2 {
 			c.Samples[i] = c.Samples[2*i]
 		}
-		c.Samples = c.Samples[:mostSamples/2]
+		c.Samples = c.Samples[:maxSamples/2]
 	}
 	c.Samples = append(c.Samples, s)
 }
 
 // series are the samples of the latest run from a moment on. Sources do not measure alike, so only the most frequent one counts.
 func (c *Container) series(from time.Time) []Sample {
-	var most []Sample
+	var longest []Sample
 	for _, source := range []Source{FromCgroup, FromKubelet, FromMetrics} {
 		of := slices.DeleteFunc(slices.Clone(c.Samples), func(s Sample) bool { return s.Source != source || s.At.Before(from) })
-		if len(of) > len(most) {
-			most = of
+		if len(of) > len(longest) {
+			longest = of
 		}
 	}
-	return most
+	return longest
 }
 
 // load is how a container used its CPU quota and waited for memory in the second half of a series.

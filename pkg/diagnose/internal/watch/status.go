@@ -11,7 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
 )
 
-// update takes in the status of a pod.
+// update records the status of a pod.
 func (l *Log) update(p *Pod, pod *corev1.Pod) {
 	p.Live, p.Scheduled = facts.Active(pod) && pod.DeletionTimestamp == nil, pod.Spec.NodeName != ""
 	p.Waiting, p.Initializing = "", false
@@ -59,8 +59,12 @@ func (c *Container) update(k facts.Container) {
 }
 
 func (l *Log) updateByContainer(p *Pod, pod *corev1.Pod, k facts.Container) {
-	p.Ran = p.Ran || !k.Init && (k.Running() || k.End() != nil)
-	p.Initializing = p.Initializing || k.Init && !k.Sidecar && k.Running()
+	if !k.Init && (k.Running() || k.End() != nil) {
+		p.Ran = true
+	}
+	if k.Init && !k.Sidecar && k.Running() {
+		p.Initializing = true
+	}
 	if w := k.Status.State.Waiting; w != nil && !slices.Contains([]string{"ContainerCreating", "PodInitializing", "CrashLoopBackOff"}, w.Reason) {
 		p.Waiting = cmp.Or(p.Waiting, w.Reason)
 	}
@@ -69,7 +73,8 @@ func (l *Log) updateByContainer(p *Pod, pod *corev1.Pod, k facts.Container) {
 			continue
 		}
 		end := End{Container: k.Name, Reason: t.Reason, ExitCode: t.ExitCode, Started: t.StartedAt.UTC(), At: t.FinishedAt.UTC()}
-		end.Earlier = l.resizing && p.Live || end.At.Before(l.Started) && l.mayBeFixed(p, pod, k, end)
+		beforeResize := l.resizing && p.Live
+		end.Earlier = beforeResize || (end.At.Before(l.Started) && l.mayBeFixed(p, pod, k, end))
 		// The first failure that counts ends the watch.
 		if !slices.ContainsFunc(p.Ends, func(e End) bool { return e.Container == k.Name && (e.At.Equal(end.At) || !e.Earlier) }) {
 			p.Ends = append(p.Ends, end)
@@ -77,16 +82,18 @@ func (l *Log) updateByContainer(p *Pod, pod *corev1.Pod, k facts.Container) {
 	}
 }
 
-// failed tells a failure from an exit that is expected or was caused from outside.
+// failed distinguishes a failure from an exit that is expected or was caused from outside.
 func failed(pod *corev1.Pod, k facts.Container, t *corev1.ContainerStateTerminated) bool {
-	stopped := t == k.Status.State.Terminated && (pod.DeletionTimestamp != nil || k.Sidecar || pod.Status.Reason != "")
+	stoppedFromOutside := pod.DeletionTimestamp != nil || k.Sidecar || pod.Status.Reason != ""
+	stopped := t == k.Status.State.Terminated && stoppedFromOutside
 	switch {
 	case t.Reason == facts.ReasonOOMKilled:
 		return true
 	case stopped, facts.LostWithNode(t):
 		return false
 	}
-	return t.ExitCode != 0 || !k.Init && pod.Spec.RestartPolicy == corev1.RestartPolicyAlways
+	mustKeepRunning := !k.Init && pod.Spec.RestartPolicy == corev1.RestartPolicyAlways
+	return t.ExitCode != 0 || mustKeepRunning
 }
 
 // mayBeFixed reports whether a failure from before the watch can have been fixed since, without a new pod. An OOM kill under the

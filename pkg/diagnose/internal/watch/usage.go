@@ -13,7 +13,7 @@ import (
 
 // least is the shortest series that shows a trend. A kubelet reads a cgroup every 10 to 15 seconds, and metrics-server asks it at
 // least once a minute.
-func (s Source) least() time.Duration {
+func (s Source) minSpan() time.Duration {
 	switch s {
 	case FromKubelet:
 		return time.Minute
@@ -55,7 +55,9 @@ func (v *Verdict) runOf(p *Pod, k *Container) run {
 	suspect := r.memory.raised() || v.before.killed(k.Name)
 	r.growth = growthOf(r.series, k.MemoryLimit, suspect)
 	if k.Stored != nil {
-		if stored := growthOf(k.Stored.Memory, k.MemoryLimit, suspect); stored.Trend.rank() > r.growth.Trend.rank() || stored.Trend == r.growth.Trend && stored.Span > r.growth.Span {
+		stored := growthOf(k.Stored.Memory, k.MemoryLimit, suspect)
+		sameButLonger := stored.Trend == r.growth.Trend && stored.Span > r.growth.Span
+		if stored.Trend.rank() > r.growth.Trend.rank() || sameButLonger {
 			r.growth = stored
 		}
 	}
@@ -67,7 +69,7 @@ func (v *Verdict) usage() {
 	runs := v.runs()
 	v.count(runs)
 	covered := v.Watched+v.Stored >= v.Needed
-	v.Reason, v.Remaining, v.Final = TooShort, max(v.Needed-v.Watched-v.Stored, 0), v.spent()
+	v.Reason, v.Remaining, v.Final = TooShort, max(v.Needed-v.Watched-v.Stored, 0), v.timeIsUp()
 	for _, r := range runs {
 		if v.leaks(r, covered) {
 			v.growth = r.growth
@@ -76,7 +78,8 @@ func (v *Verdict) usage() {
 		}
 	}
 	growing := slices.IndexFunc(runs, func(r run) bool { return r.growth.Trend.rank() > Flat.rank() })
-	if (covered && growing < 0 || v.Final) && v.slowed(runs) {
+	settled := covered && growing < 0
+	if (settled || v.Final) && v.slowed(runs) {
 		return
 	}
 	switch {
@@ -94,7 +97,7 @@ func (v *Verdict) usage() {
 
 // count sets the time that counts, and extends the time that is needed to what the sources can show.
 func (v *Verdict) count(runs []run) {
-	v.Needed = max(v.Needed, FromCgroup.least())
+	v.Needed = max(v.Needed, FromCgroup.minSpan())
 	var oldest time.Duration
 	stored := map[string]time.Duration{} // the longest history of each container
 	for _, r := range runs {
@@ -102,9 +105,9 @@ func (v *Verdict) count(runs []run) {
 			oldest = max(oldest, v.log.Now.Sub(r.Started))
 		}
 		if stored[r.Name] = max(stored[r.Name], r.Stored.span()); len(r.series) > 0 {
-			v.Needed = max(v.Needed, r.series[0].Source.least())
+			v.Needed = max(v.Needed, r.series[0].Source.minSpan())
 		} else if !measured(runs, r.Name) {
-			v.Needed = max(v.Needed, v.blindNeed(r))
+			v.Needed = max(v.Needed, v.neededWithoutUsage(r))
 		}
 	}
 	v.Watched = min(v.Watched, oldest) // all pods may have been replaced since
@@ -120,14 +123,15 @@ func measured(runs []run, name string) bool {
 	return slices.ContainsFunc(runs, func(r run) bool { return r.Name == name && r.growth.Trend != "" })
 }
 
-// blindNeed is the time in which a leak would reach the new limit twice, for a container whose usage cannot be read. It is 0 if
-// nothing tells that.
-func (v *Verdict) blindNeed(r run) time.Duration {
-	if !v.before.killed(r.Name) || !r.memory.known || r.memory.before == 0 || r.memory.now == 0 || v.before.lasted() == 0 {
+// neededWithoutUsage is the time in which a leak would reach the new limit twice, for a container whose usage cannot be read. It is 0 if
+// that time is unknown.
+func (v *Verdict) neededWithoutUsage(r run) time.Duration {
+	bothLimited := r.memory.known && r.memory.before > 0 && r.memory.now > 0
+	if !bothLimited || !v.before.killed(r.Name) || v.before.lasted() == 0 {
 		return 0
 	}
 	seconds := 2 * v.before.lasted().Seconds() * float64(r.memory.now) / float64(r.memory.before)
-	return time.Duration(min(seconds, mostNeeded.Seconds())) * time.Second
+	return time.Duration(min(seconds, maxNeeded.Seconds())) * time.Second
 }
 
 // leaks reports growth that has continued for longer, or to a higher usage, than the old limit allowed.
@@ -145,7 +149,8 @@ func (v *Verdict) leaks(r run, covered bool) bool {
 		return true
 	}
 	outlived := v.before.killed(r.Name) && v.before.replaced && covered
-	return outlived && (r.memory.raised() && g.Now > r.memory.before || !r.memory.known)
+	aboveOldLimit := r.memory.raised() && g.Now > r.memory.before
+	return outlived && (aboveOldLimit || !r.memory.known)
 }
 
 // slowed looks for throttling or thrashing that went on in the second half of the watch, or in the history.
@@ -174,18 +179,20 @@ func (v *Verdict) slowed(runs []run) bool {
 
 // conclude says fixed, unless what the fix was about could not be measured.
 func (v *Verdict) conclude(runs []run) {
-	ofMemory := v.before.failure != nil || slices.ContainsFunc(runs, func(r run) bool { return r.memory.raised() })
+	aboutMemory := v.before.failure != nil || slices.ContainsFunc(runs, func(r run) bool { return r.memory.raised() })
 	for _, r := range runs {
-		counted := slices.ContainsFunc(runs, func(o run) bool { return o.Name == r.Name && o.countsPeriods() })
+		throttlingUnknown := r.MilliCPU > 0 && !slices.ContainsFunc(runs, func(o run) bool { return o.Name == r.Name && o.countsPeriods() })
+		aboutCPU := !aboutMemory || r.cpu.raised() || r.cpu.lowered()
+		aboutOtherContainer := aboutMemory && !r.memory.raised() && !v.before.killed(r.Name)
 		switch {
-		case r.MilliCPU > 0 && !counted && (!ofMemory || r.cpu.raised() || r.cpu.lowered()):
-		case measured(runs, r.Name), v.blindNeed(r) > 0:
+		case throttlingUnknown && aboutCPU:
+		case measured(runs, r.Name), v.neededWithoutUsage(r) > 0:
 			continue
 		case slices.ContainsFunc(runs, func(o run) bool { return o.Name == r.Name && len(o.series) > 0 }): // too few samples yet
 			v.Remaining = v.Needed / 2
 			return
-		case ofMemory && !r.memory.raised() && !v.before.killed(r.Name) && slices.ContainsFunc(runs, func(o run) bool { return v.blindNeed(o) > 0 }):
-			continue // the fix was about another container
+		case aboutOtherContainer && slices.ContainsFunc(runs, func(o run) bool { return v.neededWithoutUsage(o) > 0 }):
+			continue
 		}
 		v.Reason, v.Final, v.Pod, v.Container = NotMeasured, true, r.pod, r.Container
 		return
@@ -194,5 +201,5 @@ func (v *Verdict) conclude(runs []run) {
 }
 
 func (r run) countsPeriods() bool {
-	return r.Stored != nil && r.Stored.Periods > 0 || slices.ContainsFunc(r.Samples, func(s Sample) bool { return s.HasPeriods })
+	return (r.Stored != nil && r.Stored.Periods > 0) || slices.ContainsFunc(r.Samples, func(s Sample) bool { return s.HasPeriods })
 }

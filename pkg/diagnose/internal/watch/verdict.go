@@ -15,8 +15,8 @@ const (
 	// Usual is the least that a watch takes by default, and Longest the most.
 	Usual   = 2 * time.Minute
 	Longest = 30 * time.Minute
-	// mostNeeded covers a daily peak. A failure that took weeks does not ask for months.
-	mostNeeded = day
+	// maxNeeded covers a daily peak. A failure that took weeks does not ask for months.
+	maxNeeded = day
 	// grace is how long an error of a rollout may last, such as a failed image pull, before it counts.
 	grace = time.Minute
 )
@@ -69,7 +69,7 @@ type Verdict struct {
 // Judge gives the verdict on what was seen so far.
 func (l *Log) Judge() Verdict {
 	v := Verdict{State: report.StateTooEarly, log: l, before: l.baseline()}
-	v.Needed = max(min(2*v.before.lasted(), mostNeeded), l.For)
+	v.Needed = max(min(2*v.before.lasted(), maxNeeded), l.For)
 	if l.For == 0 {
 		v.Needed = max(v.Needed, Usual)
 	}
@@ -83,7 +83,7 @@ func (l *Log) Judge() Verdict {
 	case l.RolledOut.IsZero():
 		v.rollout()
 	case l.Rollout.Batch:
-		v.Reason, v.Final = StillRunning, v.spent()
+		v.Reason, v.Final = StillRunning, v.timeIsUp()
 	default:
 		v.usage()
 	}
@@ -101,7 +101,11 @@ func (l *Log) Budget() time.Duration {
 	return Longest
 }
 
-func (v *Verdict) spent() bool { return v.Watched >= v.log.Budget() }
+func (v *Verdict) timeIsUp() bool { return v.Watched >= v.log.Budget() }
+
+func (v *Verdict) failed() bool {
+	return v.State == report.StateFailing || v.State == report.StateWorse
+}
 
 // fail ends the watch.
 func (v *Verdict) fail(reason report.Reason, p *Pod, k *Container) {
@@ -146,7 +150,10 @@ func (v *Verdict) reasonOfEnd(p *Pod) report.Reason {
 	// Batch work and init containers grow until they are done.
 	run := slices.DeleteFunc(k.series(v.end.Started), func(s Sample) bool { return !s.At.Before(v.end.At) })
 	memory, _ := v.log.limitsOf(k)
-	if g := growthOf(run, k.MemoryLimit, true); memory.raised() && !k.Init && !v.log.Rollout.Batch && !v.log.RolledOut.IsZero() && g.Span >= FromCgroup.least() && g.explains(v.end.Lasted()) {
+	steadyState := !k.Init && !v.log.Rollout.Batch && !v.log.RolledOut.IsZero()
+	g := growthOf(run, k.MemoryLimit, true)
+	grewUntilKilled := g.Span >= FromCgroup.minSpan() && g.explains(v.end.Lasted())
+	if memory.raised() && steadyState && grewUntilKilled {
 		v.growth = g
 		return MemoryLeak
 	}

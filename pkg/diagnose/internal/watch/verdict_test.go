@@ -203,7 +203,7 @@ func TestTimeStillNeeded(t *testing.T) {
 
 func TestLongWatchIsBounded(t *testing.T) {
 	l := raised(day, func(s float64) float64 { return 100 + s/400 })
-	if n, v := len(l.Pods[0].Containers[0].Samples), l.Judge(); n > mostSamples || n < mostSamples/4 || v.Reason != MemoryLeak {
+	if n, v := len(l.Pods[0].Containers[0].Samples), l.Judge(); n > maxSamples || n < maxSamples/4 || v.Reason != MemoryLeak {
 		t.Errorf("%d samples, %s", n, v.Reason)
 	}
 }

@@ -18,7 +18,7 @@ const (
 	SIGKILL = 137
 )
 
-// Figures are when a container ended, how long it had run and how often it did.
+// Figures are the rows with the time at which a container terminated and the length of its last run.
 func Figures(c *facts.Pod, k facts.Container, how, after string) []report.Figure {
 	end := k.End()
 	if end.FinishedAt.IsZero() {
@@ -35,8 +35,7 @@ func Figures(c *facts.Pod, k facts.Container, how, after string) []report.Figure
 	return out
 }
 
-// StartFailed says whether the container's last end is a start that the
-// runtime could not finish.
+// StartFailed reports whether the runtime could not start the container in its last attempt.
 func StartFailed(c *facts.Pod, k facts.Container) bool {
 	t := k.End()
 	return t != nil && (t.Reason == "StartError" || t.Reason == "ContainerCannotRun")

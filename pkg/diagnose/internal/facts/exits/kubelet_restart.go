@@ -11,7 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Stop is why a container was told to stop, by an event. Sure says that the event falls into this very run.
+// Stop is why a container was stopped, according to an event. Sure is true if the event belongs to its last run.
 type Stop struct {
 	Reason        report.Reason
 	ShortFix      string
@@ -20,7 +20,7 @@ type Stop struct {
 	Event         report.Evidence
 }
 
-// RestartedForChange tells ends that the kubelet or the runtime brought about for the sake of the pod.
+// RestartedForChange finds a restart that the kubelet made to apply a change, or because the pod sandbox changed.
 func RestartedForChange(c *facts.Pod, k facts.Container, end *corev1.ContainerStateTerminated) (Stop, bool) {
 	const soon = 2 * time.Minute // until the kubelet sees that a sandbox has ended
 	for _, e := range slices.Concat(c.PodEvents("Killing"), c.PodEvents("SandboxChanged")) {
@@ -28,12 +28,22 @@ func RestartedForChange(c *facts.Pod, k facts.Container, end *corev1.ContainerSt
 		if m.Fix == "" {
 			continue
 		}
-		name := facts.EventContainer(e)
-		named := name == k.Name || name == "" && slices.Contains(strings.Fields(e.Message), k.Name)
 		sandbox := m.Reason == "SandboxChanged"
-		if sandbox && facts.LastSeen(e).Sub(end.FinishedAt.Time).Abs() < soon || !sandbox && named && DuringRun(end, facts.LastSeen(e)) {
+		explains := namesContainer(e, k.Name) && DuringRun(end, facts.LastSeen(e))
+		if sandbox {
+			explains = facts.LastSeen(e).Sub(end.FinishedAt.Time).Abs() < soon
+		}
+		if explains {
 			return Stop{Reason: m.Reason, ShortFix: m.ShortFix, Headline: m.Headline, Fix: m.Fix, Sure: !sandbox, Event: facts.EventEvidence(e, m.Headline)}, true
 		}
 	}
 	return Stop{}, false
+}
+
+// namesContainer reports whether an event refers to the container, in its field path or else as a word of its message.
+func namesContainer(e corev1.Event, container string) bool {
+	if name := facts.EventContainer(e); name != "" || container == "" {
+		return name == container
+	}
+	return slices.Contains(strings.Fields(e.Message), container)
 }

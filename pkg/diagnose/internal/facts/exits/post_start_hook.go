@@ -9,7 +9,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// What is told of a container that the kubelet ended for its postStart hook.
+// The texts for a container that the kubelet killed because its postStart hook failed.
 const (
 	HookHeadline = "the postStart hook fails, so the kubelet kills the container"
 	HookShortFix = "fix the postStart hook"

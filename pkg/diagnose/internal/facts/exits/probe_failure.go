@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -24,9 +25,9 @@ const (
 )
 
 var (
-	// ProbeEvents tells which probe an Unhealthy event is about.
+	// ProbeEvents identifies the probe of an Unhealthy event.
 	ProbeEvents = signatures.Load("probe-events")
-	// Stops tells why a container was stopped, by the message of an event.
+	// Stops identifies why a container was stopped, from the message of an event.
 	Stops = signatures.Load("container-stops")
 
 	probeResults   = signatures.Load("probe-results")
@@ -38,24 +39,23 @@ func ProbeKind(reason report.Reason) string {
 	return map[report.Reason]string{LivenessProbeFailed: "liveness", StartupProbeFailed: "startup", ReadinessProbeFailed: "readiness"}[reason]
 }
 
-// Name is the probe as a sentence names it.
+// Name is the probe's name in a sentence, such as "liveness probe".
 func (p ProbeFailure) Name() string { return ProbeKind(p.Reason) + " probe" }
 
-// ProbeFailure is what events tell of a liveness or startup probe for which the kubelet
-// stopped a container.
+// ProbeFailure is a failed liveness or startup probe, as the pod's events record it.
 type ProbeFailure struct {
 	Reason          report.Reason
 	Stopped, Failed *corev1.Event
-	InRun           bool // the kubelet stopped it in this very run
+	InRun           bool // the kubelet stopped it in the run that was asked about
 	early           bool // before the probe can have passed once
-	refusedSoon     bool // nobody listened in the first minutes, and no startup probe holds this one off
+	refusedSoon     bool // connection refused in the first minutes, without a startup probe
 	Probe           *corev1.Probe
 	CPULimit        resource.Quantity
 	// Pod has the declared ports, with which the probe is compared.
 	Pod *corev1.Pod
 }
 
-// ProbeFailed looks for one in the container's last run, else in earlier ones.
+// ProbeFailed finds a probe failure in the container's last run, or else in an earlier one.
 func ProbeFailed(c *facts.Pod, k facts.Container, end *corev1.ContainerStateTerminated) (ProbeFailure, bool) {
 	p := ProbeFailure{Pod: c.Object, CPULimit: *k.Resources.Limits.Cpu()}
 	for _, e := range ContainerEvents(c, k, "Killing") {
@@ -72,7 +72,10 @@ func ProbeFailed(c *facts.Pod, k facts.Container, end *corev1.ContainerStateTerm
 		return p, false
 	}
 	p.Reason = whichProbe(k, p.Stopped, p.Failed)
-	p.InRun = p.Stopped != nil && (DuringRun(end, facts.LastSeen(*p.Stopped)) || p.Failed != nil && DuringRun(end, facts.LastSeen(*p.Failed)))
+	failedInRun := p.Failed != nil && DuringRun(end, facts.LastSeen(*p.Failed))
+	if p.Stopped != nil {
+		p.InRun = failedInRun || DuringRun(end, facts.LastSeen(*p.Stopped))
+	}
 	p.Probe = k.LivenessProbe
 	if p.Reason == StartupProbeFailed {
 		p.Probe = k.StartupProbe
@@ -81,28 +84,32 @@ func ProbeFailed(c *facts.Pod, k facts.Container, end *corev1.ContainerStateTerm
 		return p, false
 	}
 	p.early = p.InRun && !p.answered() && p.beforeFirstPass(k, end)
-	const minutes = 5 * time.Minute
-	p.refusedSoon = !p.early && k.StartupProbe == nil && p.Failed != nil && (p.InRun || DuringRun(end, facts.LastSeen(*p.Failed))) && probeResults.Is(p.Failed.Message, "ConnectionRefused") && end.FinishedAt.Sub(end.StartedAt.Time) < minutes
+	const startupWindow = 5 * time.Minute
+	refused := p.Failed != nil && probeResults.Is(p.Failed.Message, "ConnectionRefused")
+	unprotectedStart := k.StartupProbe == nil && end.FinishedAt.Sub(end.StartedAt.Time) < startupWindow
+	if p.InRun || failedInRun {
+		p.refusedSoon = refused && unprotectedStart && !p.early
+	}
 	return p, true
 }
 
-// ContainerEvents are the pod's events of one reason that speak of a container.
+// ContainerEvents returns the pod's events with that reason that refer to the container.
 func ContainerEvents(c *facts.Pod, k facts.Container, reason string) []corev1.Event {
 	var out []corev1.Event
 	for _, e := range c.PodEvents(reason) {
-		if name := facts.EventContainer(e); name == k.Name || name == "" && strings.Contains(e.Message, k.Name) {
+		if name := facts.EventContainer(e); name == k.Name || (name == "" && strings.Contains(e.Message, k.Name)) {
 			out = append(out, e)
 		}
 	}
 	return out
 }
 
-// DuringRun says whether a moment falls into a container's last run.
+// DuringRun reports whether a moment falls into a container's last run.
 func DuringRun(end *corev1.ContainerStateTerminated, t time.Time) bool {
 	return !t.Before(end.StartedAt.Time) && !t.After(end.FinishedAt.Add(2*time.Second))
 }
 
-// beforeFirstPass says whether the kubelet gave up so soon after the start that no probe can
+// beforeFirstPass reports whether the kubelet gave up so soon after the start that no probe can
 // have passed: the first comes after initialDelaySeconds, and as many as failureThreshold
 // in a row have to fail, each a period after the one before.
 func (p ProbeFailure) beforeFirstPass(k facts.Container, end *corev1.ContainerStateTerminated) bool {
@@ -117,7 +124,7 @@ func (p ProbeFailure) beforeFirstPass(k facts.Container, end *corev1.ContainerSt
 	return stopped.Sub(end.StartedAt.Time) < time.Duration(seconds)*time.Second
 }
 
-// answered says whether the program was up and gave an answer, if not the wanted one, or the probe itself is wrong.
+// answered reports whether the program responded to the probe, even with an error, or the probe is misconfigured.
 func (p ProbeFailure) answered() bool {
 	if p.Failed == nil {
 		return false
@@ -126,12 +133,16 @@ func (p ProbeFailure) answered() bool {
 	return ok
 }
 
-// stale says that the kubelet never stopped the container for it, and that it failed too seldom for that.
+// stale reports whether the probe failed long before the exit, and too rarely for the kubelet to stop the container.
 func (p ProbeFailure) stale(end *corev1.ContainerStateTerminated) bool {
-	return p.Stopped == nil && p.Probe != nil && p.Failed.Series == nil && max(p.Failed.Count, 1) < cmp.Or(p.Probe.FailureThreshold, 3) && end.FinishedAt.Sub(facts.LastSeen(*p.Failed)) > 10*time.Minute
+	if p.Stopped != nil || p.Probe == nil {
+		return false
+	}
+	belowThreshold := p.Failed.Series == nil && max(p.Failed.Count, 1) < cmp.Or(p.Probe.FailureThreshold, 3)
+	return belowThreshold && end.FinishedAt.Sub(facts.LastSeen(*p.Failed)) > 10*time.Minute
 }
 
-// path is what the probe asks an HTTP server for.
+// path is the URL path of an HTTP probe.
 func (p ProbeFailure) path() string {
 	if p.Probe == nil || p.Probe.HTTPGet == nil {
 		return ""
@@ -139,13 +150,13 @@ func (p ProbeFailure) path() string {
 	return check.Cut(cmp.Or(p.Probe.HTTPGet.Path, "/"), 60)
 }
 
-// Answer is what the probe met at last, "" where no event tells, and what to do about it.
+// Answer returns the probe's last result, "" if no event records it, and the fix for it.
 func (p ProbeFailure) Answer() (text, fix string) {
 	fix = "Check the log for why the probe failed. If the container was only slow, raise the probe's timeoutSeconds."
 	if p.Failed == nil {
 		return "", fix
 	}
-	m := probeSays.FindStringIndex(p.Failed.Message)
+	m := probeResultPrefix.FindStringIndex(p.Failed.Message)
 	if m == nil {
 		return "", fix
 	}
@@ -154,7 +165,7 @@ func (p ProbeFailure) Answer() (text, fix string) {
 		code = check.Cut(code, 3)
 		path := p.path()
 		switch {
-		case path != "" && (code == "404" || code == "401" || code == "403"):
+		case path != "" && slices.Contains([]string{"401", "403", "404"}, code):
 			fix = fmt.Sprintf("Correct the probe's path: %s returns HTTP %s.", path, code)
 		case code == "400":
 			fix = "Check the log for why the probe got HTTP 400. If the port uses TLS, set scheme: HTTPS in the probe."
@@ -179,8 +190,8 @@ func (p ProbeFailure) Answer() (text, fix string) {
 	return check.Cut(line, longest), fix
 }
 
-// probeSays stands before what a probe met: kubelets say "failed" of an answer and "errored" where there was none.
-var probeSays = regexp.MustCompile(`probe (?:failed: |errored(?: and resulted in \w+ state)?: )(?:rpc error: code = \w+ desc = )?`)
+// probeResultPrefix precedes the result in an Unhealthy event. The kubelet writes "errored" if it could not run the probe.
+var probeResultPrefix = regexp.MustCompile(`probe (?:failed: |errored(?: and resulted in \w+ state)?: )(?:rpc error: code = \w+ desc = )?`)
 
 // Fix is what to do about the probe.
 func (p ProbeFailure) Fix() string {
@@ -197,7 +208,7 @@ func (p ProbeFailure) Fix() string {
 	return fix
 }
 
-// Figure shows what the probe met.
+// Figure shows the probe's last result.
 func (p ProbeFailure) Figure() []report.Figure {
 	text, _ := p.Answer()
 	if text == "" {
@@ -207,14 +218,29 @@ func (p ProbeFailure) Figure() []report.Figure {
 		text += "; failed " + check.Times(uint64(p.Failed.Count))
 	}
 	out := []report.Figure{report.FigureProbe.Row(text)}
-	const little = 500 // millicores: one busy thread then waits half of the time or more
-	slow := p.early || p.refusedSoon || p.Reason == StartupProbeFailed && !p.answered() || p.result() == "Timeout" || p.result() == "SlowCommand"
-	if slow && p.portAdvice() == "" && !p.CPULimit.IsZero() && p.CPULimit.MilliValue() <= little {
+	const lowCPULimit = 500 // millicores: one busy thread then waits half of the time or more
+	lowLimit := !p.CPULimit.IsZero() && p.CPULimit.MilliValue() <= lowCPULimit
+	if lowLimit && p.suggestsSlowness() && p.portAdvice() == "" {
 		out = append(out, report.FigureCPU.Row(fmt.Sprintf("limits.cpu of %s may be slowing the container", &p.CPULimit)))
 	}
 	return out
 }
 
+// suggestsSlowness reports whether the probe timed out, or failed because the program had not finished starting.
+func (p ProbeFailure) suggestsSlowness() bool {
+	if p.early || p.refusedSoon || p.Slow() {
+		return true
+	}
+	return p.Reason == StartupProbeFailed && !p.answered()
+}
+
+// connectionRefused reports whether nothing listened on the probe's port.
+func (p ProbeFailure) connectionRefused() bool {
+	result := p.result()
+	return result == "ConnectionRefused" || result == "GRPCConnectFailed"
+}
+
+// Evidence lists the events that record the failure.
 func (p ProbeFailure) Evidence() []report.Evidence {
 	var out []report.Evidence
 	if p.Stopped != nil {
@@ -238,7 +264,7 @@ func (p ProbeFailure) result() report.Reason {
 // TimedOut reports whether the probe's last failure was a timeout without a known cause.
 func (p ProbeFailure) TimedOut() bool { return p.result() == "Timeout" }
 
-// whichProbe tells the liveness probe from the startup probe: by the events, or else by the spec.
+// whichProbe determines whether the liveness or the startup probe failed, from the events or else the spec.
 func whichProbe(k facts.Container, stopped, failed *corev1.Event) report.Reason {
 	if stopped != nil {
 		if m, _ := Stops.Match(stopped.Message); m.Reason != "ProbeFailed" {

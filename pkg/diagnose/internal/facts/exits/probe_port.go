@@ -11,7 +11,7 @@ import (
 // portAdvice is the fix for a probe that cannot connect to a port that the pod does not declare, "" for any other.
 // Declaring ports is optional, so this is advice and not a proven cause.
 func (p ProbeFailure) portAdvice() string {
-	if result := p.result(); p.Pod == nil || p.Probe == nil || result != "ConnectionRefused" && result != "GRPCConnectFailed" {
+	if p.Pod == nil || p.Probe == nil || !p.connectionRefused() {
 		return ""
 	}
 	var port int32 // stays 0 for a named port, which the kubelet resolves among the declared ones

@@ -28,8 +28,9 @@ func FailedStart(c *facts.Pod, k facts.Container, current bool) (ProbeFailure, b
 	// The kubelet drops repeated events, so the length of the run is the better sign.
 	grace := cmp.Or(p.Probe.TerminationGracePeriodSeconds, c.Object.Spec.TerminationGracePeriodSeconds, new(int64(corev1.DefaultTerminationGracePeriodSeconds)))
 	ran := end.FinishedAt.Sub(end.StartedAt.Time) - facts.StartAllowance(&k.Container)
-	short := k.StartupProbe == nil && !p.Slow() && ran.Seconds() <= float64(*grace)+10
-	return p, p.Reason == StartupProbeFailed || p.early || p.refusedSoon || short
+	shortRun := k.StartupProbe == nil && !p.Slow() && ran.Seconds() <= float64(*grace)+10
+	neverPassed := p.Reason == StartupProbeFailed || p.early || p.refusedSoon
+	return p, neverPassed || shortRun
 }
 
 // MayLackCPU is false where the probe's result shows a cause that CPU time does not change, such as a wrong path.
@@ -44,10 +45,9 @@ func (p ProbeFailure) MayLackCPU() bool {
 // Slow reports that the probe reached the program, which did not respond in time.
 func (p ProbeFailure) Slow() bool { return p.TimedOut() || p.result() == "SlowCommand" }
 
-// Port is the one that refused the probe's connection to the pod's address.
+// Port returns the port that refused the probe's connection to the pod's IP address.
 func (p ProbeFailure) Port() (intstr.IntOrString, bool) {
-	result := p.result()
-	if result != "ConnectionRefused" && result != "GRPCConnectFailed" || !p.askedPodIP() {
+	if !p.connectionRefused() || !p.targetsPodIP() {
 		return intstr.IntOrString{}, false
 	}
 	switch {
@@ -61,8 +61,8 @@ func (p ProbeFailure) Port() (intstr.IntOrString, bool) {
 	return intstr.IntOrString{}, false
 }
 
-// askedPodIP is false for a probe with a host of its own, which a snapshot does not keep.
-func (p ProbeFailure) askedPodIP() bool {
+// targetsPodIP is false for a probe with a host of its own, which a snapshot does not keep.
+func (p ProbeFailure) targetsPodIP() bool {
 	for _, host := range []string{"127.0.0.1:", "[::1]:", "localhost:"} {
 		if strings.Contains(p.Failed.Message, host) {
 			return false

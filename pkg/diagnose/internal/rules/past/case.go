@@ -1,5 +1,5 @@
-// Package past tells of a pod what a Prometheus stored of it: kills, restarts, throttling and waiting in a time that is over. Its verdicts
-// have the codes of the same causes now, and are likely at most: what happened between two scrapes nobody saw.
+// Package past finds a pod's kills, restarts, throttling and CPU waiting in its Prometheus history. The findings share their codes with
+// current ones, and are never proven, because nothing is recorded between two scrapes.
 package past
 
 import (
@@ -22,33 +22,33 @@ type Pod struct {
 	*facts.Pod
 	History *prometheus.History
 	name    types.NamespacedName
-	// successor is a pod that is there and was made as this one, which is gone; else nil.
+	// successor is an existing pod of the same controller if this pod was deleted, else nil.
 	successor *corev1.Pod
 }
 
-// NewPod takes a history that tells of the pod or not.
+// NewPod joins a pod with a history, which may have no series for it.
 func NewPod(c *facts.Pod, h *prometheus.History) *Pod {
 	return &Pod{Pod: c, History: h, name: types.NamespacedName{Namespace: c.Object.Namespace, Name: c.Object.Name}}
 }
 
-// NewGonePod takes a pod that only its history tells of, and those that are there.
-func NewGonePod(c *facts.Pod, h *prometheus.History, there []corev1.Pod) *Pod {
+// NewGonePod joins a deleted pod with its history, and finds its successor among the existing pods.
+func NewGonePod(c *facts.Pod, h *prometheus.History, existing []corev1.Pod) *Pod {
 	p := NewPod(c, h)
-	if i := slices.IndexFunc(there, func(pod corev1.Pod) bool {
-		return pod.Namespace == p.name.Namespace && madeAlike(&pod, p.name.Name)
+	if i := slices.IndexFunc(existing, func(pod corev1.Pod) bool {
+		return pod.Namespace == p.name.Namespace && sameController(&pod, p.name.Name)
 	}); i >= 0 {
-		p.successor = &there[i]
+		p.successor = &existing[i]
 	}
 	return p
 }
 
-// Gone says since when there is no such pod, as a figure.
+// Gone is the row that shows when a deleted pod was last seen.
 func (c *Pod) Gone() report.Figure {
 	return report.Figure{Name: "pod", Text: "deleted; last seen at " + c.clock(c.History.Last(c.name))}
 }
 
-// raised says what limit the pods have that were made since, where that is higher than one that this pod met.
-func (c *Pod) raised(container string, r corev1.ResourceName, met float64) (report.Remedy, bool) {
+// raised returns the remedy that no change is needed, if the successor's limit is above the one that this pod reached.
+func (c *Pod) raised(container string, r corev1.ResourceName, limitReached float64) (report.Remedy, bool) {
 	if c.successor == nil {
 		return report.Remedy{}, false
 	}
@@ -60,17 +60,17 @@ func (c *Pod) raised(container string, r corev1.ResourceName, met float64) (repo
 		switch {
 		case !bounded || now.IsZero():
 			return report.Remedy{Summary: fmt.Sprintf("No change is needed: newer pods have no %s limit.", r)}, true
-		case now.AsApproximateFloat64() > 1.01*met:
+		case now.AsApproximateFloat64() > 1.01*limitReached:
 			return report.Remedy{Summary: fmt.Sprintf("No change is needed if that is enough: newer pods have a %s limit of %s.", r, now.String())}, true
 		}
 	}
 	return report.Remedy{}, false
 }
 
-// source is where a report says that a figure is from.
+// source is the evidence source for a metric.
 func source(metric string) string { return "prometheus:" + metric }
 
-// since says when the time that was asked about began.
+// since describes the queried time range.
 func (c *Pod) since() string {
 	if c.Over() {
 		return c.between(c.History.From, c.History.Until)
@@ -85,10 +85,10 @@ func (c *Pod) between(from, until time.Time) string {
 // clock is a time of day, with its date where it is not of the last 24 hours.
 func (c *Pod) clock(t time.Time) string { return c.Clocks([]time.Time{t}) }
 
-// Over says whether the time that was asked about ended long before the moment of the report, so that the present tells nothing of it.
+// Over reports whether the queried time range ended so long ago that the current state says nothing about it.
 func (c *Pod) Over() bool { return c.At.Sub(c.History.Until) > c.History.Silence() }
 
-// Quiet says that nothing happened, of what is stored at all, and of how much of the time.
+// Quiet returns the finding that the history has no problem, with the metrics and the share of the time that it covers.
 func (c *Pod) Quiet() []report.Finding {
 	if !c.History.Complete(c.name) {
 		f := report.NewFinding(report.EvidenceMissing, report.Proven, c.Subject(""), "The history is incomplete: kills and restarts "+c.since()+" cannot be ruled out.")
@@ -102,21 +102,21 @@ func (c *Pod) Quiet() []report.Finding {
 			known++
 		}
 	}
-	var nothing []string
+	var absent []string
 	var because []report.Evidence
 	if c.History.Tells(prometheus.Restarts, c.name) || c.History.Tells(prometheus.CPUSeconds, c.name) {
-		nothing = append(nothing, "no OOM kill", "no restart")
+		absent = append(absent, "no OOM kill", "no restart")
 		because = append(because, report.Evidence{Source: source(prometheus.Restarts), Field: "restarts", Value: "none"})
 	}
 	if c.History.Tells(prometheus.Periods, c.name) {
-		nothing = append(nothing, "almost no throttling")
+		absent = append(absent, "almost no throttling")
 		because = append(because, report.Evidence{Source: source(prometheus.ThrottledPeriods), Field: "throttled", Value: "less than 10 minutes"})
 	}
-	if known == 0 || len(nothing) == 0 {
+	if known == 0 || len(absent) == 0 {
 		return nil
 	}
-	text := check.Join(nothing)
-	f := report.NewFinding(report.NothingHappened, report.Likely, c.Subject(""), fmt.Sprintf("%s of the pod %s recorded %s.", check.Sentence(text), check.Verb(len(nothing), "is", "are"), c.since()), because...)
+	text := check.Join(absent)
+	f := report.NewFinding(report.NothingHappened, report.Likely, c.Subject(""), fmt.Sprintf("%s of the pod %s recorded %s.", check.Sentence(text), check.Verb(len(absent), "is", "are"), c.since()), because...)
 	f.Headline = text + " " + c.since()
 	if known < cells*9/10 {
 		f.Cap(report.Possible)

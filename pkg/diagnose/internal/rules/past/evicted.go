@@ -12,10 +12,10 @@ import (
 
 func init() { podRule(evicted, report.EvictedNodePressure) }
 
-// evicted tells of a pod that its kubelet evicted and that is gone since, or made anew: what its status said of the cause went with it.
+// evicted reports a pod that the kubelet evicted and that was deleted or recreated since, so that no status has the cause.
 func evicted(c *Pod) []report.Finding {
 	e, ok := c.History.Evicted(c.name)
-	if !ok || c.Object.Status.Reason != "" { // which tells of it
+	if !ok || c.Object.Status.Reason != "" { // the status has the cause
 		return nil
 	}
 	since := "gone"

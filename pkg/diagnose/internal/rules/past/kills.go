@@ -15,29 +15,29 @@ import (
 )
 
 func init() {
-	podRule(killedForMemory, report.ContainerMemoryLimitOOM, report.PodMemoryLimitOOM, report.OOMCauseUnproven, report.ContainerStartOOM)
+	podRule(oomKills, report.ContainerMemoryLimitOOM, report.PodMemoryLimitOOM, report.OOMCauseUnproven, report.ContainerStartOOM)
 }
 
 const (
-	// full is the part of a limit from which on memory met it: the last pages are asked for at once.
-	full = 0.95
+	// atLimitShare is the share of a limit that counts as reaching it, because the last allocation falls between two scrapes.
+	atLimitShare = 0.95
 	// exitSIGKILL is 128 and the signal's number.
 	exitSIGKILL = 137
 )
 
-// end is one of a container's, with what its memory says of it.
+// end is a container termination, with the memory usage before it.
 type end struct {
 	prometheus.End
-	// limit is whose memory limit was met, a container's or the pod's, and size what it was.
+	// limit is the memory limit that was reached, and size its value in bytes.
 	limit limit
 	size  float64
-	// held is the most that is known of its memory before, anon that of heap and stacks.
-	held highest
+	// peak is the highest recorded usage before it, and anon the highest anonymous memory.
+	peak highest
 	anon prometheus.Point
-	// oom: it was a kill for want of memory; told by the runtime or the kernel, or else concluded.
-	oom, told bool
-	// neverBegan: the runtime could not start its program, for memory that outlives a container filled the limit.
-	neverBegan bool
+	// oom: it was an OOM kill. reported: the runtime or the kernel said so; otherwise it is inferred.
+	oom, reported bool
+	// startOOM: the runtime could not start the container, because memory that outlives containers filled the limit.
+	startOOM bool
 }
 
 // startErrors are the reasons of runtimes for a container whose program never ran.
@@ -52,77 +52,91 @@ type highest struct {
 type limit int
 
 const (
-	noLimitMet limit = iota
+	noLimitReached limit = iota
 	ownLimit
 	podLimit
 )
 
-// ends are those of a container, and which were kills for want of memory. Runtimes miss some: then memory at its limit and an exit by SIGKILL
-// say so together.
+// ends returns a container's terminations and marks the OOM kills. Runtimes miss some, which SIGKILL at the memory limit then reveals.
 func (c *Pod) ends(container string) []end {
 	var out []end
-	began := c.History.From
+	runStart := c.History.From
 	ends := c.History.Ends(c.name, container)
-	tells := c.History.NamesOOM(c.name, container) || slices.ContainsFunc(ends, prometheus.End.Killed)
+	recordsOOM := c.History.NamesOOM(c.name, container) || slices.ContainsFunc(ends, prometheus.End.Killed)
 	for _, e := range ends {
-		x := end{End: e, told: e.Killed()}
-		x.limit, x.size, x.held = c.met(container, began, e.At)
-		x.anon, _ = c.History.Highest(prometheus.Anon, c.name, container, began, e.At)
-		x.neverBegan = x.limit != noLimitMet && slices.Contains(startErrors, e.Reason)
-		bySIGKILL := e.ExitCode == exitSIGKILL || e.ExitCode == -1 && e.Reason == "" && !tells
-		x.oom = x.told || x.neverBegan || x.limit != noLimitMet && bySIGKILL && (x.anon.Value >= full*x.size || e.ExitCode == exitSIGKILL && !tells && !c.filledByCache(container, x, began))
+		x := end{End: e, reported: e.Killed()}
+		x.limit, x.size, x.peak = c.limitReached(container, runStart, e.At)
+		x.anon, _ = c.History.Highest(prometheus.Anon, c.name, container, runStart, e.At)
+		x.startOOM = x.limit != noLimitReached && slices.Contains(startErrors, e.Reason)
+		x.oom = x.reported || x.startOOM || c.inferOOM(container, x, runStart, recordsOOM)
 		out = append(out, x)
-		began = e.At
+		runStart = e.At
 	}
 	return out
 }
 
-// filledByCache says whether page cache can have brought memory to the limit, which kills nobody. Where it is not stored it can.
-func (c *Pod) filledByCache(container string, x end, began time.Time) bool {
+// inferOOM reports whether an exit at the memory limit was an OOM kill. recordsOOM: the history would have named one.
+func (c *Pod) inferOOM(container string, x end, runStart time.Time, recordsOOM bool) bool {
+	if x.limit == noLimitReached {
+		return false
+	}
+	anonAtLimit := x.anon.Value >= atLimitShare*x.size
+	switch {
+	case recordsOOM:
+		return x.ExitCode == exitSIGKILL && anonAtLimit
+	case x.ExitCode == exitSIGKILL:
+		return anonAtLimit || !c.filledByCache(container, x, runStart)
+	}
+	unknownExit := x.ExitCode == -1 && x.Reason == ""
+	return unknownExit && anonAtLimit
+}
+
+// filledByCache reports whether page cache, which causes no OOM kill, may have filled the limit. Without the metric, it may have.
+func (c *Pod) filledByCache(container string, x end, runStart time.Time) bool {
 	cgroup := container
 	if x.limit == podLimit {
 		cgroup = ""
 	}
-	cache, ok := c.History.Highest(prometheus.Cache, c.name, cgroup, began, x.At)
+	cache, ok := c.History.Highest(prometheus.Cache, c.name, cgroup, runStart, x.At)
 	if !ok {
-		cache, ok = c.History.Highest(prometheus.Cache, c.name, container, began, x.At)
+		cache, ok = c.History.Highest(prometheus.Cache, c.name, container, runStart, x.At)
 	}
-	return !ok || cache.Value+x.anon.Value >= full*x.size
+	return !ok || cache.Value+x.anon.Value >= atLimitShare*x.size
 }
 
-// met is the limit that a container's memory stood at in some time. The peak of a pod's cgroup outlives its containers, so that of a container
-// counts before it.
-func (c *Pod) met(container string, from, until time.Time) (limit, float64, highest) {
-	var held highest
+// limitReached returns the memory limit that a container reached in a time range. The container's own metrics come first, because the
+// peak of the pod's cgroup outlives its containers.
+func (c *Pod) limitReached(container string, from, until time.Time) (limit, float64, highest) {
+	var peak highest
 	own, bounded := c.History.Limit(string(corev1.ResourceMemory), c.name, container, until)
 	if !bounded {
 		own, bounded = c.specLimit(container, corev1.ResourceMemory)
 	}
 	for _, metric := range []string{prometheus.Peak, prometheus.WorkingSet, prometheus.Anon} {
 		p, ok := c.History.Highest(metric, c.name, container, from, until)
-		if ok && p.Value > held.Value {
-			held = highest{p, metric}
+		if ok && p.Value > peak.Value {
+			peak = highest{p, metric}
 		}
-		if ok && bounded && p.Value >= full*own {
-			return ownLimit, own, held
+		if ok && bounded && p.Value >= atLimitShare*own {
+			return ownLimit, own, peak
 		}
 	}
 	whole, ok := c.History.Highest(prometheus.Peak, c.name, "", from, until)
 	if !ok {
-		return noLimitMet, own, held
+		return noLimitReached, own, peak
 	}
 	if shared := c.Object.Spec.Resources; shared != nil && !shared.Limits.Memory().IsZero() {
-		if size := shared.Limits.Memory().AsApproximateFloat64(); whole.Value >= full*size {
+		if size := shared.Limits.Memory().AsApproximateFloat64(); whole.Value >= atLimitShare*size {
 			return podLimit, size, highest{whole, prometheus.Peak}
 		}
-	} else if bounded && whole.Value >= full*own && c.alone(container, from, until) {
+	} else if bounded && whole.Value >= atLimitShare*own && c.onlyContainer(container, from, until) {
 		return ownLimit, own, highest{whole, prometheus.Peak}
 	}
-	return noLimitMet, own, held
+	return noLimitReached, own, peak
 }
 
-// alone says whether no other container of the pod is known to have run in some time, so that what the pod held was its.
-func (c *Pod) alone(container string, from, until time.Time) bool {
+// onlyContainer reports whether no other container is known to have run in a time range, so that the pod's usage was this container's.
+func (c *Pod) onlyContainer(container string, from, until time.Time) bool {
 	for _, other := range c.History.Containers(c.name) {
 		if _, ran := c.History.Highest(prometheus.WorkingSet, c.name, other, from, until); ran && other != container {
 			return false
@@ -141,8 +155,8 @@ func (c *Pod) specLimit(container string, r corev1.ResourceName) (float64, bool)
 	return 0, false
 }
 
-// killedForMemory tells of containers that were killed for want of memory.
-func killedForMemory(c *Pod) []report.Finding {
+// oomKills reports containers that were OOM-killed.
+func oomKills(c *Pod) []report.Finding {
 	var out []report.Finding
 	for _, container := range c.History.Containers(c.name) {
 		kills, count := []end(nil), 0
@@ -161,9 +175,9 @@ func killedForMemory(c *Pod) []report.Finding {
 
 func (c *Pod) killFinding(container string, kills []end, count int) report.Finding {
 	last := kills[len(kills)-1]
-	for _, k := range kills { // one that says at which limit tells of all
-		if last.limit == noLimitMet && k.limit != noLimitMet {
-			last.limit, last.size, last.held = k.limit, k.size, k.held
+	for _, k := range kills { // a kill with a known limit stands in for the others
+		if last.limit == noLimitReached && k.limit != noLimitReached {
+			last.limit, last.size, last.peak = k.limit, k.size, k.peak
 		}
 	}
 	often := "killed " + c.when(last.End)
@@ -177,12 +191,12 @@ func (c *Pod) killFinding(container string, kills []end, count int) report.Findi
 	case podLimit:
 		code, where = report.PodMemoryLimitOOM, " at the pod's limit of "+check.Bytes(uint64(last.size))
 	}
-	if last.neverBegan {
-		return c.neverBegan(container, last, count)
+	if last.startOOM {
+		return c.startOOM(container, last, count)
 	}
 	f := report.NewFinding(code, report.Likely, c.Subject(container), fmt.Sprintf("Container %s was OOM-killed %s %s%s, the last time %s.",
 		container, check.Times(uint64(count)), c.since(), where, c.when(last.End)))
-	if filled := last.anon.Value >= full*last.size && last.ExitCode == exitSIGKILL; !last.told && !filled {
+	if filled := last.anon.Value >= atLimitShare*last.size && last.ExitCode == exitSIGKILL; !last.reported && !filled {
 		f.Cap(report.Possible)
 	}
 	f.Headline = often + where
@@ -199,7 +213,7 @@ func (c *Pod) killFinding(container string, kills []end, count int) report.Findi
 		}
 		return 0
 	})
-	if last.size > 0 && last.anon.Value > 0 && last.limit != noLimitMet {
+	if last.size > 0 && last.anon.Value > 0 && last.limit != noLimitReached {
 		share := min(last.anon.Value/last.size, 1)
 		f.Figures = append(f.Figures, report.Figure{Name: "memory", Share: &share, Text: check.Bytes(uint64(last.anon.Value)) + " before the kill (anonymous RSS)"})
 	}
@@ -208,8 +222,8 @@ func (c *Pod) killFinding(container string, kills []end, count int) report.Findi
 	return f
 }
 
-// neverBegan tells of a container that memory kept from starting: what volumes in memory hold stays when a container ends.
-func (c *Pod) neverBegan(container string, last end, count int) report.Finding {
+// startOOM reports a container that could not start, because memory-backed volumes keep their data when a container exits.
+func (c *Pod) startOOM(container string, last end, count int) report.Finding {
 	size := check.Bytes(uint64(last.size))
 	f := report.NewFinding(report.ContainerStartOOM, report.Likely, c.Subject(container), fmt.Sprintf(
 		"Container %s could not be started %s %s: memory that outlives the pod's containers filled the limit of %s, the last time %s.", container, check.Times(uint64(count)), c.since(), size, c.when(last.End)))
@@ -222,7 +236,7 @@ func (c *Pod) neverBegan(container string, last end, count int) report.Finding {
 	return f
 }
 
-// when an end was: the moment, or between which scrapes.
+// when describes the time of a termination: exact, or between two scrapes.
 func (c *Pod) when(e prometheus.End) string {
 	if e.After.Equal(e.At) {
 		return "at " + c.clock(e.At)
@@ -248,12 +262,12 @@ func (c *Pod) killEvidence(container string, last end) []report.Evidence {
 	if last.OOM {
 		add(prometheus.OOMEvents, "OOM kills", "more", "the kernel logged a kill in it")
 	}
-	if last.held.Value > 0 {
+	if last.peak.Value > 0 {
 		means := "its highest recorded memory usage"
-		if last.limit != noLimitMet {
+		if last.limit != noLimitReached {
 			means = fmt.Sprintf("its memory was at the limit of %s", check.BothBytes(uint64(last.size)))
 		}
-		out = append(out, report.Evidence{Source: source(last.held.metric), Field: "memory", Value: check.BothBytes(uint64(last.held.Value)), Means: means, At: metav1.NewTime(last.held.At())})
+		out = append(out, report.Evidence{Source: source(last.peak.metric), Field: "memory", Value: check.BothBytes(uint64(last.peak.Value)), Means: means, At: metav1.NewTime(last.peak.At())})
 	}
 	return out
 }

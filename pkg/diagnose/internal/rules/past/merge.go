@@ -33,10 +33,10 @@ func Merge(c *facts.Pod, now []report.Finding, h *prometheus.History) []report.F
 		switch {
 		case i < 0:
 			now = append(now, f)
-		case now[i].Confidence != report.Proven && (now[i].Code == f.Code || slices.Contains(unexplainedKills, now[i].Code) && slices.Contains(provenKills, f.Code)):
+		case supersedes(f, now[i]):
 			// The history has every occurrence, and the present at most the last.
 			f.Because = append(f.Because, now[i].Because...)
-			f.Figures = withStrip(f.Figures, slices.Concat(f.Figures, lacking(now[i], f)))
+			f.Figures = withStrip(f.Figures, slices.Concat(f.Figures, missingFigures(now[i], f)))
 			f.Remedies = mergedRemedies(now[i], f)
 			now[i] = f
 		default:
@@ -50,19 +50,25 @@ func Merge(c *facts.Pod, now []report.Finding, h *prometheus.History) []report.F
 	return now
 }
 
+// supersedes reports whether a finding of the history replaces a current one: that is not proven, and the history has its code or its cause.
+func supersedes(history, now report.Finding) bool {
+	explainsKill := slices.Contains(unexplainedKills, now.Code) && slices.Contains(provenKills, history.Code)
+	return now.Confidence != report.Proven && (now.Code == history.Code || explainsKill)
+}
+
 // sameCause reports whether a current finding and one of the history are about the same problem.
 func sameCause(now, before report.Finding) bool {
 	if now.Subject.Container != before.Subject.Container {
 		return false
 	}
-	both := func(codes ...report.Code) bool { return slices.Contains(codes, now.Code) }
+	nowIsOneOf := func(codes ...report.Code) bool { return slices.Contains(codes, now.Code) }
 	switch before.Code {
 	case report.ContainerMemoryLimitOOM, report.PodMemoryLimitOOM, report.OOMCauseUnproven, report.ContainerStartOOM:
-		return both(provenKills...) || both(unexplainedKills...)
+		return nowIsOneOf(provenKills...) || nowIsOneOf(unexplainedKills...)
 	case report.ContainerRestarted:
-		return both(terminations...)
+		return nowIsOneOf(terminations...)
 	case report.CPUQuotaThrottled, report.CPUQuotaBurstThrottled:
-		return both(throttling...)
+		return nowIsOneOf(throttling...)
 	}
 	return false
 }
@@ -73,18 +79,21 @@ func mergedRemedies(now, history report.Finding) []report.Remedy {
 	if len(now.Remedies) == 0 {
 		return history.Remedies
 	}
-	if first := now.Remedies[0]; len(first.Settings) > 0 || now.Code.Has(report.Throttling) && len(first.Steps.Edits()) > 0 {
+	first := now.Remedies[0]
+	changesCPU := now.Code.Has(report.Throttling) && len(first.Steps.Edits()) > 0
+	if len(first.Settings) > 0 || changesCPU {
 		return now.Remedies
 	}
 	return slices.Concat(history.Remedies, now.Remedies[1:])
 }
 
-// lacking are the Cause row and the bar of a current finding, where the finding that replaces it has none.
-func lacking(now, replacement report.Finding) []report.Figure {
+// missingFigures returns the Cause row and the bar of a current finding, if the finding that replaces it has none.
+func missingFigures(now, replacement report.Finding) []report.Figure {
 	isBar := func(f report.Figure) bool { return f.Share != nil }
 	hasCause, hasBar := report.Figures(replacement.Figures).Has(report.FigureCause), slices.ContainsFunc(replacement.Figures, isBar)
 	return slices.DeleteFunc(slices.Clone(now.Figures), func(f report.Figure) bool {
-		return (f.Kind != report.FigureCause || hasCause) && (!isBar(f) || hasBar)
+		missingCause, missingBar := f.Kind == report.FigureCause && !hasCause, isBar(f) && !hasBar
+		return !missingCause && !missingBar
 	})
 }
 
@@ -92,12 +101,12 @@ func lacking(now, replacement report.Finding) []report.Figure {
 func withStrip(history, others []report.Figure) []report.Figure {
 	strips := slices.DeleteFunc(slices.Clone(history), func(f report.Figure) bool { return f.Marks == "" })
 	others = slices.DeleteFunc(slices.Clone(others), func(f report.Figure) bool {
-		return slices.Contains(strips, f) || len(strips) > 0 && f.Kind == report.FigureKilled // a timeline shows when
+		return slices.Contains(strips, f) || (len(strips) > 0 && f.Kind == report.FigureKilled) // a timeline shows when
 	})
 	return append(strips, report.Figures(others).Top(report.MaxFigures-len(strips))...)
 }
 
-// FindingsOfGone are those of a pod that only the history knows, for one container or with "" for all.
+// FindingsOfGone returns the findings of a deleted pod from its history, for one container or with "" for all.
 func (c *Pod) FindingsOfGone(container string) []report.Finding {
 	findings := check.OfContainer(check.Apply(PodRules, c), container)
 	if len(findings) == 0 {

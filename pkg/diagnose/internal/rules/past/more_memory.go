@@ -16,16 +16,16 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// need is what the stored past says of the memory that a container asks for.
+// need is a container's memory demand according to the history.
 type need struct {
-	// held is the most of what cannot be taken back, in all replicas; unkilled leaves out those that were killed.
-	held, unkilled float64
-	replicas       int // that were not killed
-	// later is the most that it held after it had started, cache the most of page cache, which can be taken back.
+	// peak is the highest anonymous memory in any replica, and healthyPeak that in the replicas that were not killed.
+	peak, healthyPeak float64
+	replicas          int // that were not killed
+	// later is the peak after startup, and cache the highest page cache, which is reclaimable.
 	later, cache float64
-	// pods are those that are known, and kills those of all of them.
+	// pods counts the replicas in the history, and kills their OOM kills.
 	pods, kills int
-	// perHour is what it gained without end in the life that tells it best, 0 where it did not.
+	// perHour is the fastest steady growth in any run, in bytes, or 0.
 	perHour float64
 }
 
@@ -39,7 +39,7 @@ func (c *Pod) need(container string) need {
 		if !ok {
 			continue
 		}
-		n.held = max(n.held, p.Value)
+		n.peak = max(n.peak, p.Value)
 		n.pods++
 		for _, life := range c.History.Lives(prometheus.Anon, pod, container) {
 			n.later = max(n.later, life.Later())
@@ -55,7 +55,7 @@ func (c *Pod) need(container string) need {
 			}
 		}
 		if pod != c.name && !killed {
-			n.unkilled = max(n.unkilled, p.Value)
+			n.healthyPeak = max(n.healthyPeak, p.Value)
 			n.replicas++
 		}
 	}
@@ -67,14 +67,14 @@ func (c *Pod) need(container string) need {
 	return n
 }
 
-// isReplica says whether a pod has the same owner, by the names that controllers give.
+// isReplica reports whether a pod has the same owner, by the names that controllers give.
 func (c *Pod) isReplica(pod types.NamespacedName) bool {
-	return pod == c.name || madeAlike(c.Object, pod.Name)
+	return pod == c.name || sameController(c.Object, pod.Name)
 }
 
 // moreMemory raises the limit to what healthy replicas need, or else by the same step as for a current kill. No limit cures a leak.
 func (c *Pod) moreMemory(f *report.Finding, container string, last end, count int) {
-	if last.limit == noLimitMet || last.size <= 0 {
+	if last.limit == noLimitReached || last.size <= 0 {
 		f.Remedies = []report.Remedy{{
 			Summary: "After the next kill, run this with --access=node. The kernel log and the pod's cgroup show which limit was hit.",
 		}}
@@ -93,7 +93,7 @@ func (c *Pod) moreMemory(f *report.Finding, container string, last end, count in
 		}}
 		return
 	}
-	replicas := memsize.Replicas{Count: n.replicas, Peak: uint64(min(n.unkilled, 1<<60))}
+	replicas := memsize.Replicas{Count: n.replicas, Peak: uint64(min(n.healthyPeak, 1<<60))}
 	r, ok := c.raise(container, last.limit == podLimit, last.size, memsize.Need{Replicas: replicas})
 	if !ok {
 		r.Summary = "No change is needed: the container no longer has a memory limit."
@@ -118,7 +118,7 @@ func (c *Pod) raise(container string, podLevel bool, reached float64, need memsi
 	return memsize.Raise(c.Pod, containers[i], podLevel, need)
 }
 
-// basis says what a limit is proposed by: how much of the time is known, of how many pods, and what they held.
+// basis describes the data behind a proposed limit: the time covered, the number of pods and their usage.
 func (c *Pod) basis(n need, count int) string {
 	known := 0
 	for _, seen := range c.History.Seen(c.name, cells) {
@@ -132,9 +132,9 @@ func (c *Pod) basis(n need, count int) string {
 		text += fmt.Sprintf(" and on %s with the same spec", check.Plural(n.pods-1, "pod"))
 	}
 	text += fmt.Sprintf(", with %s in all.", check.Plural(max(n.kills, count), "kill"))
-	if n.held > 0 {
-		text += fmt.Sprintf(" Anonymous memory peaked at %s", check.Bytes(uint64(n.held)))
-		if n.later > 0 && n.later < 0.8*n.held {
+	if n.peak > 0 {
+		text += fmt.Sprintf(" Anonymous memory peaked at %s", check.Bytes(uint64(n.peak)))
+		if n.later > 0 && n.later < 0.8*n.peak {
 			text += fmt.Sprintf(", and %s after the first minutes, so the peak is at startup", check.Bytes(uint64(n.later)))
 		}
 		text += "."

@@ -17,7 +17,8 @@ func nearMemoryLimit(c *Pod) []report.Finding {
 	var out []report.Finding
 	for _, k := range c.Containers() {
 		_, measuredNow := inuse.MemoryOf(c.Pod, k)
-		if !c.Over() && (measuredNow || k.End() != nil && k.End().Reason == facts.ReasonOOMKilled) {
+		oomKilled := k.End() != nil && k.End().Reason == facts.ReasonOOMKilled
+		if !c.Over() && (measuredNow || oomKilled) {
 			continue
 		}
 		peak, last := inuse.StoredMemory(c.Pod, k, c.History)

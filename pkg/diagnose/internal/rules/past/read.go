@@ -18,7 +18,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// Read is the history that a snapshot holds, nil where nobody asked for one or none could be had; then the gaps say why.
+// Read returns a snapshot's history. It is nil if none was requested, or if it could not be read, which is recorded as a gap.
 func Read(s *snapshot.Snapshot, gaps *gap.Log, since time.Duration, until time.Time) *prometheus.History {
 	const costs, fix = "history", "a Prometheus that can be read: --prometheus URL"
 	pods, _ := s.Pods()
@@ -35,12 +35,12 @@ func Read(s *snapshot.Snapshot, gaps *gap.Log, since time.Duration, until time.T
 	return h
 }
 
-// GonePods are pods that the history tells of and that are no more, as far as it describes them: their containers and limits, and the owner of
-// a pod that is there and was made like them.
-func GonePods(h *prometheus.History, there []corev1.Pod) []corev1.Pod {
+// GonePods reconstructs deleted pods from the history: their containers and limits, and the owner of an existing pod of the same
+// controller.
+func GonePods(h *prometheus.History, existing []corev1.Pod) []corev1.Pod {
 	known := map[types.NamespacedName]bool{}
-	for i := range there {
-		known[types.NamespacedName{Namespace: there[i].Namespace, Name: there[i].Name}] = true
+	for i := range existing {
+		known[types.NamespacedName{Namespace: existing[i].Namespace, Name: existing[i].Name}] = true
 	}
 	var out []corev1.Pod
 	for _, name := range h.Pods() {
@@ -69,24 +69,27 @@ func GonePods(h *prometheus.History, there []corev1.Pod) []corev1.Pod {
 		if len(pod.Spec.Containers) == 0 {
 			continue
 		}
-		if i := slices.IndexFunc(there, func(p corev1.Pod) bool { return p.Namespace == name.Namespace && madeAlike(&p, name.Name) }); i >= 0 {
-			pod.OwnerReferences, pod.GenerateName = there[i].OwnerReferences, there[i].GenerateName
-			pod.Labels, pod.Annotations = there[i].Labels, there[i].Annotations
+		if i := slices.IndexFunc(existing, func(p corev1.Pod) bool { return p.Namespace == name.Namespace && sameController(&p, name.Name) }); i >= 0 {
+			pod.OwnerReferences, pod.GenerateName = existing[i].OwnerReferences, existing[i].GenerateName
+			pod.Labels, pod.Annotations = existing[i].Labels, existing[i].Annotations
 		}
 		pod.Spec.NodeName = h.Node(name)
-		pod.Status.Phase = corev1.PodFailed // of which nothing runs
+		pod.Status.Phase = corev1.PodFailed // so that rules expect no running container
 		out = append(out, pod)
 	}
 	return out
 }
 
-// madeAlike says whether a controller that made one pod may have made another by its name.
-func madeAlike(pod *corev1.Pod, name string) bool {
+// sameController reports whether the pod's controller could have generated that pod name.
+func sameController(pod *corev1.Pod, name string) bool {
 	base, parts := strings.TrimSuffix(pod.GenerateName, "-"), 1
 	if deployment, ok := workload.DeploymentOf(base, pod.Labels); ok {
 		base, parts = deployment, 2
 	}
-	made, ok := strings.CutPrefix(name, base+"-")
-	// Made names have no vowels: web-api-0 is none of web's.
-	return base != "" && ok && strings.Count(made, "-") == parts-1 && !strings.ContainsAny(made, "aeiouy")
+	suffix, ok := strings.CutPrefix(name, base+"-")
+	if base == "" || !ok {
+		return false
+	}
+	// Generated suffixes have no vowels, so web-api-0 is not a pod of web.
+	return strings.Count(suffix, "-") == parts-1 && !strings.ContainsAny(suffix, "aeiouy")
 }

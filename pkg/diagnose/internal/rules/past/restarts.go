@@ -11,10 +11,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-func init() { podRule(endedOtherwise, report.ContainerRestarted) }
+func init() { podRule(nonOOMRestarts, report.ContainerRestarted) }
 
-// endedOtherwise tells of containers that ended for another reason than memory, as far as it was told.
-func endedOtherwise(c *Pod) []report.Finding {
+// nonOOMRestarts reports containers that terminated without a recorded OOM kill.
+func nonOOMRestarts(c *Pod) []report.Finding {
 	var out []report.Finding
 	for _, container := range c.History.Containers(c.name) {
 		var others []end
@@ -53,7 +53,8 @@ func endedOtherwise(c *Pod) []report.Finding {
 			}
 			return 0
 		})
-		if last.limit != noLimitMet && last.ExitCode != 0 && (last.anon.Value == 0 || last.anon.Value >= full*last.size) {
+		anonFullOrUnknown := last.anon.Value == 0 || last.anon.Value >= atLimitShare*last.size
+		if last.limit != noLimitReached && last.ExitCode != 0 && anonFullOrUnknown {
 			f.Figures = append(f.Figures, report.Figure{Name: "memory", Text: fmt.Sprintf("was at the limit of %s, so it may have been OOM-killed", check.Bytes(uint64(last.size)))})
 		}
 		f.Remedies = []report.Remedy{fix.LastLog(c.Pod, container, "Read the log of the previous container.")}

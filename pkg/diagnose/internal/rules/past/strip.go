@@ -11,7 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// cells are those of a strip of time, which has room beside its name on a screen of 80 columns.
+// cells is the width of a timeline, which fits beside its label in 80 columns.
 const cells = 48
 
 // Marks of a strip. Nothing is drawn where nothing is known.
@@ -24,7 +24,7 @@ const (
 	unknown = ' '
 )
 
-// strip draws a mark for each cell, beneath the times of day, and tells the same as spans.
+// strip returns a timeline with one mark per cell below a time axis, and the same data as spans.
 func (c *Pod) strip(name, text string, mark func(cell int) rune) ([]report.Figure, *report.Course) {
 	seen := c.History.Seen(c.name, cells)
 	marks := make([]rune, cells)
@@ -57,7 +57,7 @@ func legend(marks []rune) string {
 	return strings.Join(out, ", ")
 }
 
-// spanKinds are the marks that say that something was so.
+// spanKinds maps the marks of a timeline to the spans of the report.
 var spanKinds = map[rune]report.SpanKind{killed: report.SpanKilled, ended: report.SpanEnded, partly: report.SpanPartly, mostly: report.SpanMostly, unknown: report.SpanUnknown}
 
 // course has a span for each run of equal marks, as exact as the cells are.
@@ -80,7 +80,7 @@ func (c *Pod) course(marks []rune) *report.Course {
 	return out
 }
 
-// cellOf is where a moment lies.
+// cellOf returns the index of the cell that contains t.
 func (c *Pod) cellOf(t time.Time) int {
 	width := c.History.Until.Sub(c.History.From) / cells
 	return min(max(int(t.Sub(c.History.From)/max(width, 1)), 0), cells-1)

@@ -18,7 +18,7 @@ import (
 
 func init() { podRule(throttled, report.CPUQuotaThrottled, report.CPUQuotaBurstThrottled) }
 
-// spans is how long and how much something was the case.
+// spans sums up the steps in which throttling or waiting reached a threshold.
 type spans struct {
 	lasted time.Duration
 	// worst is the step with the most throttled periods, or seconds of waiting, per second.
@@ -27,11 +27,15 @@ type spans struct {
 	all prometheus.Share
 }
 
-// spansOf are the times whose share is so much at least. Of times in which nothing was read nothing is said.
-func (c *Pod) spansOf(shares []prometheus.Share, least float64) spans {
+// spansOf sums up the steps whose ratio is at least minRatio. Gaps in the history do not count.
+func (c *Pod) spansOf(shares []prometheus.Share, minRatio float64) spans {
 	var s spans
 	counts := func(i int) bool {
-		return i >= 0 && i < len(shares) && shares[i].Whole > 0 && shares[i].Ratio() >= least && shares[i].Until.Sub(shares[i].From) <= c.History.Silence()
+		if i < 0 || i >= len(shares) {
+			return false
+		}
+		scraped := shares[i].Whole > 0 && shares[i].Until.Sub(shares[i].From) <= c.History.Silence()
+		return scraped && shares[i].Ratio() >= minRatio
 	}
 	for i, x := range shares {
 		if !counts(i) {
@@ -60,16 +64,16 @@ func (c *Pod) spansOf(shares []prometheus.Share, least float64) spans {
 
 func perSecond(s prometheus.Share) float64 { return s.Part / max(s.Until.Sub(s.From).Seconds(), 1) }
 
-// steady leaves out what was while containers started: that they need more then is no trouble, unless it goes on.
+// steady drops the steps of container startup, unless the throttling continues after it.
 func steady(shares []prometheus.Share) []prometheus.Share {
 	var out []prometheus.Share
-	goesOn := false
+	continues := false
 	for _, s := range slices.Backward(shares) {
-		if !s.Starting || goesOn {
+		if !s.Starting || continues {
 			out = append(out, s)
 		}
 		if !s.Starting {
-			goesOn = s.Ratio() >= cputime.FrequentShare
+			continues = s.Ratio() >= cputime.FrequentShare
 		}
 	}
 	slices.Reverse(out)
@@ -170,14 +174,14 @@ func (c *Pod) measure(group, subject string, step prometheus.Share) cputime.Meas
 
 func rounded(ratio float64) float64 { return math.Round(ratio*100) / 100 }
 
-// shareMark is how much of a cell's time something was the case.
-func shareMark(s prometheus.Share, least float64) rune {
+// shareMark returns the timeline mark for a cell's ratio.
+func shareMark(s prometheus.Share, minRatio float64) rune {
 	switch {
 	case s.Whole <= 0:
 		return 0
 	case s.Ratio() >= 0.5:
 		return mostly
-	case s.Ratio() >= least:
+	case s.Ratio() >= minRatio:
 		return partly
 	}
 	return 0

@@ -12,13 +12,13 @@ import (
 func init() { podRule(waitedForCPU, report.CPUStarvedByWeight) }
 
 const (
-	// waits is the part of a time from which on waiting is worth telling, longWait how long it has to last in all.
-	waits    = 0.25
-	longWait = 15 * time.Minute
+	// Waiting is reported if it takes minWaitShare of the time, for minWaitTotal in all.
+	minWaitShare = 0.25
+	minWaitTotal = 15 * time.Minute
 )
 
-// waitedForCPU tells of containers that waited for a CPU though no quota held them back. Who had the CPUs is not stored, and a program with more
-// threads than CPUs waits for itself, so that it is no more than possible that others were in its way.
+// waitedForCPU reports containers that waited for a CPU without being throttled. Contention is only a possible cause: the history does
+// not show who used the CPUs, and a program with more threads than CPUs waits for itself.
 func waitedForCPU(c *Pod) []report.Finding {
 	var out []report.Finding
 	for _, container := range c.History.Containers(c.name) {
@@ -27,8 +27,8 @@ func waitedForCPU(c *Pod) []report.Finding {
 			continue
 		}
 		shares := steady(c.History.Waited(prometheus.CPUWaiting, c.name, container))
-		s := c.spansOf(shares, waits)
-		if s.lasted < longWait {
+		s := c.spansOf(shares, minWaitShare)
+		if s.lasted < minWaitTotal {
 			continue
 		}
 		f := report.NewFinding(report.CPUStarvedByWeight, report.Possible, c.Subject(container), fmt.Sprintf(
@@ -38,7 +38,7 @@ func waitedForCPU(c *Pod) []report.Finding {
 		f.Headline = fmt.Sprintf("waited for a CPU for %s %s, without being throttled", check.Lasted(s.lasted), c.since())
 		f.Because = []report.Evidence{{Source: source(prometheus.CPUWaiting), Field: "waited", Value: fmt.Sprintf("+%.0f", s.all.Part), Means: fmt.Sprintf("seconds of %.0f in which some thread waited", s.all.Whole)}}
 		joined := c.History.Join(shares, cells)
-		f.Figures, f.Course = c.strip("waited", "", func(cell int) rune { return shareMark(joined[cell], waits) })
+		f.Figures, f.Course = c.strip("waited", "", func(cell int) rune { return shareMark(joined[cell], minWaitShare) })
 		out = append(out, f)
 	}
 	return out

@@ -18,15 +18,15 @@ import (
 
 func init() { nodeRule(nodeLimitReached, report.PIDsLimitReached) }
 
-// holdsNode says that a group above the pods is that of a container which the whole node runs in.
-func holdsNode(g cgroup.Group) bool {
+// isNodeContainer reports whether a cgroup above the pods belongs to a container that the whole node runs in, as with kind.
+func isNodeContainer(g cgroup.Group) bool {
 	_, _, isContainer := cgroup.ParseContainerDir(path.Base(g.Path))
-	return isContainer || g.Path == "/" && !g.IsRoot()
+	return isContainer || (g.Path == "/" && !g.IsRoot())
 }
 
 // groupName names a group above the pods.
 func groupName(n *facts.Node, g cgroup.Group) string {
-	if holdsNode(g) {
+	if isNodeContainer(g) {
 		return "the container that node " + n.Name + " runs in"
 	}
 	return "cgroup " + g.Path
@@ -35,18 +35,18 @@ func groupName(n *facts.Node, g cgroup.Group) string {
 // nodeContainerPIDs raises the limit of a node that is a container itself. The kernel log has its path on the machine, which
 // names the tool that made it.
 func nodeContainerPIDs(n *facts.Node) report.Remedy {
-	tool, forGood := "docker", "pass --pids-limit when you create it"
+	tool, permanentFix := "docker", "pass --pids-limit when you create it"
 	if log, err := n.KernelLog(); err == nil && slices.ContainsFunc(log.Notes, func(note kernlog.Note) bool { return strings.Contains(note.ForkRejectedIn(), "/libpod-") }) {
-		tool, forGood = "podman", "set pids_limit = 0 in containers.conf"
+		tool, permanentFix = "podman", "set pids_limit = 0 in containers.conf"
 	}
 	return report.Remedy{
 		Summary: "Remove the PID limit from the node's container, on the host that runs it.",
 		Steps:   change.Run(change.Modifies, tool, "update", "--pids-limit", "-1", n.Name).Irreversible("Note the container's present PID limit first, to be able to restore it."),
-		Effect:  "The change is lost when the container is recreated. To make it permanent, " + forGood + ".",
+		Effect:  "The change is lost when the container is recreated. To make it permanent, " + permanentFix + ".",
 	}
 }
 
-// nodeLimitReached speaks of the limits that all pods share: that of kubepods, and of a container that the node runs in.
+// nodeLimitReached checks the limits that all pods share: that of kubepods, and that of a container that the node runs in.
 func nodeLimitReached(n *facts.Node) []report.Finding {
 	kubepods, ok := n.Kubepods()
 	if !ok {
@@ -54,7 +54,7 @@ func nodeLimitReached(n *facts.Node) []report.Finding {
 	}
 	var out []report.Finding
 	for _, g := range append([]cgroup.Group{kubepods}, kubepods.Ancestors()...) {
-		if p, _ := g.PIDs(); !g.IsRoot() && (moved(p.Local) || p.Full()) {
+		if p, _ := g.PIDs(); !g.IsRoot() && (positive(p.Local) || p.Full()) {
 			out = append(out, sharedPIDs(n, p))
 		}
 	}
@@ -64,7 +64,7 @@ func nodeLimitReached(n *facts.Node) []report.Finding {
 	return out
 }
 
-func moved(count *uint64) bool { return count != nil && *count > 0 }
+func positive(count *uint64) bool { return count != nil && *count > 0 }
 
 func sharedPIDs(n *facts.Node, p cgroup.PIDs) report.Finding {
 	g := p.Group
@@ -73,7 +73,7 @@ func sharedPIDs(n *facts.Node, p cgroup.PIDs) report.Finding {
 	means := "task limit for all pods: the node's limit minus reserved PIDs"
 	if g.Path != n.Tree.Kubepods {
 		who, together, means = "the node", check.Sentence(groupName(n, g)), "task limit for everything in this cgroup"
-		if holdsNode(g) {
+		if isNodeContainer(g) {
 			remedy = nodeContainerPIDs(n)
 		}
 	}
@@ -84,7 +84,7 @@ func sharedPIDs(n *facts.Node, p cgroup.PIDs) report.Finding {
 		f.Summary += fmt.Sprintf(" (pids.max %d)", p.Max.Bytes)
 		f.Because = append(f.Because, n.FileEvidence(g.File("pids.max"), "", p.Max.String(), means))
 	}
-	if moved(p.Local) {
+	if positive(p.Local) {
 		f.Summary = fmt.Sprintf("%s reached the PID limit: %s rejected since the cgroup was created", together, forks(*p.Local))
 		f.Because = append(f.Because, n.FileEvidence(g.File("pids.events.local"), "max", fmt.Sprint(*p.Local), "rejected forks"))
 	} else {
@@ -98,12 +98,12 @@ func sharedPIDs(n *facts.Node, p cgroup.PIDs) report.Finding {
 	return f
 }
 
-// nearlyAllPIDs is the share of the kernel's limit from which it counts as met:
-// the count is of one moment, and some numbers are not free at once.
+// nearlyAllPIDs is the share of the kernel's limit at which it counts as reached: the task count is a single sample, and freed PIDs are
+// not reusable at once.
 const nearlyAllPIDs = 0.98
 
 // kernelPIDs looks at the kernel's own limit, the smaller of kernel.pid_max and
-// kernel.threads-max (kubelet, pidlimit.Stats): no cgroup counts its refusals.
+// kernel.threads-max (kubelet, pidlimit.Stats): no cgroup counts the forks that it rejects.
 func kernelPIDs(n *facts.Node, subject report.Subject) []report.Finding {
 	var limit uint64
 	var because []report.Evidence

@@ -302,7 +302,7 @@ func pidsOrigin(c *facts.Pod, l pidsLevel) (origin string, remedy report.Remedy,
 			return "the limit is the kubelet's podPidsLimit", remedy, because
 		}
 		return "the limit differs from the kubelet's current podPidsLimit", remedy, because
-	case holdsNode(l.Group):
+	case isNodeContainer(l.Group):
 		return "the node runs inside that cgroup, and no kubelet setting raises its limit", nodeContainerPIDs(c.Node), nil
 	default:
 		return "all pods in that cgroup share the limit", report.Remedy{

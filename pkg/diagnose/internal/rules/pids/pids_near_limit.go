@@ -10,11 +10,10 @@ import (
 
 func init() { podRule(nearLimit, report.PIDsNearLimit) }
 
-// nearShare is the share of a limit from which few processes and threads are left.
+// nearShare is the share of a PID limit at which usage counts as near it.
 const nearShare = 0.9
 
-// nearLimit speaks of a container or a pod that has nearly as many processes and threads as it may,
-// whoever set that limit, and of a pod that has more than the next one in its place will get.
+// nearLimit reports a container or pod that is near its PID limit, and a pod that exceeds the podPidsLimit that its replacement will get.
 func nearLimit(c *facts.Pod) []report.Finding {
 	if c.GroupsErr != nil || c.Ended() || len(limitReached(c)) > 0 {
 		return nil
@@ -28,16 +27,20 @@ func nearLimit(c *facts.Pod) []report.Finding {
 			}
 			seen[l.Group.Path] = true
 			if l.Limited() && float64(*l.Current) >= nearShare*float64(l.Max.Bytes) {
-				out = append(out, nearly(c, l))
-			} else if l.Group.Path == c.Groups.Pod.Path && c.ConfigErr == nil && c.Config.PodPidsLimit > 0 && *l.Current > uint64(c.Config.PodPidsLimit) {
-				out = append(out, beyondNext(c, l))
+				out = append(out, nearLimitFinding(c, l))
+			} else if l.Group.Path == c.Groups.Pod.Path && exceedsPodPidsLimit(c, *l.Current) {
+				out = append(out, aboveNewLimitFinding(c, l))
 			}
 		}
 	}
 	return out
 }
 
-func nearly(c *facts.Pod, l pidsLevel) report.Finding {
+func exceedsPodPidsLimit(c *facts.Pod, tasks uint64) bool {
+	return c.ConfigErr == nil && c.Config.PodPidsLimit > 0 && tasks > uint64(c.Config.PodPidsLimit)
+}
+
+func nearLimitFinding(c *facts.Pod, l pidsLevel) report.Finding {
 	left := l.Max.Bytes - min(*l.Current, l.Max.Bytes)
 	origin, remedy, because := pidsOrigin(c, l)
 	f := report.NewFinding(report.PIDsNearLimit, report.Proven, c.Subject(l.container), fmt.Sprintf(
@@ -51,8 +54,8 @@ func nearly(c *facts.Pod, l pidsLevel) report.Finding {
 	return f
 }
 
-// beyondNext speaks of a limit that was lowered, which a pod gets only when it is made.
-func beyondNext(c *facts.Pod, l pidsLevel) report.Finding {
+// aboveNewLimitFinding reports a lowered podPidsLimit, which applies only to new pods.
+func aboveNewLimitFinding(c *facts.Pod, l pidsLevel) report.Finding {
 	limit := c.Config.PodPidsLimit
 	f := report.NewFinding(report.PIDsNearLimit, report.Likely, c.Subject(""), fmt.Sprintf(
 		"The pod has %s, but the kubelet's podPidsLimit is now %d. The pod predates that setting, so forks will fail in its replacement.", check.Plural(*l.Current, "task"), limit))

@@ -32,7 +32,7 @@ var crashes = map[int32]struct{ means, fix string }{
 	159: {"the seccomp profile blocked a system call", "Check which system calls securityContext.seccompProfile blocks, and whether the program is newer than the profile."},
 }
 
-// crashed says whether a container ended by a signal of that kind.
+// crashed reports whether a container was terminated by one of these signals.
 func crashed(end *corev1.ContainerStateTerminated) bool {
 	_, ok := crashes[end.ExitCode]
 	return ok
@@ -44,16 +44,18 @@ func recovered(c *facts.Pod, k facts.Container) bool {
 	return k.Running() && !end.FinishedAt.IsZero() && c.At.Sub(end.FinishedAt.Time) > 24*time.Hour
 }
 
-// crashedBySignal speaks of programs that crashed. The kernel sends these signals for what a
-// program does; none of them is an OOM kill or a stop by the kubelet.
+// crashedBySignal reports programs that crashed. These signals result from a fault in the program, not from an OOM kill or the kubelet.
 func crashedBySignal(c *facts.Pod) []report.Finding {
 	var out []report.Finding
 	for _, k := range c.Containers() {
 		end := k.End()
-		if end == nil || !crashed(end) || end.ExitCode == exits.SIGBUS && len(memcg.RefusedHugePages(c)) > 0 {
+		if end == nil || !crashed(end) {
 			continue
 		}
-		if _, said := exitComplaint(c, k); said {
+		if end.ExitCode == exits.SIGBUS && len(memcg.RefusedHugePages(c)) > 0 {
+			continue
+		}
+		if _, exhausted := exitResourceError(c, k); exhausted {
 			continue // program-lacked-memory
 		}
 		crash := crashes[end.ExitCode]

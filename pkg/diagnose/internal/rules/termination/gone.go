@@ -17,12 +17,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// preemptedBy has the pod, by its UID or by namespace and name, and the node for which the
-// scheduler ended another.
+// preemptedBy extracts the preempting pod, as a UID or namespace/name, and the node from a Preempted event.
 var preemptedBy = regexp.MustCompile(`\bby (?:a )?(?:pod )?(\S{1,300}) on node (\S{1,253})`)
 
-// preemptor is who got the place of a pod that the scheduler ended, with its priority; "" where
-// no event tells.
+// preemptor describes the pod that preempted this one, or returns "" if no event records it.
 func preemptor(c *facts.Pod) (text string, because report.Evidence) {
 	events := c.PodEvents("Preempted")
 	if len(events) == 0 {
@@ -52,10 +50,10 @@ type evictor struct {
 	headline, fix     string
 }
 
-// key tells the evictors apart in a finding.
+// key identifies the evictor in a finding.
 func (e evictor) key() string { return cmp.Or(e.component, e.reason) }
 
-// Of a Deployment an eviction ends a pod before there is another: two replicas and a budget keep one there.
+// An eviction terminates a pod before its replacement exists. Two replicas and a PodDisruptionBudget keep one available.
 const twoReplicas = "Run two replicas with a PodDisruptionBudget that allows one disruption. "
 
 var evictors = []evictor{
@@ -67,7 +65,7 @@ var evictors = []evictor{
 	{"Evicted", "kubelet", "evicted by the kubelet because of node pressure", "Set requests that cover the pod's usage, so that other pods are evicted first. Check what exhausts the node."},
 }
 
-// evictedBy is who evicted the pod, by the last event that says so.
+// evictedBy returns the latest eviction event and the component that wrote it.
 func evictedBy(c *facts.Pod) (e corev1.Event, by evictor, ok bool) {
 	for _, x := range evictors {
 		for _, e := range slices.Backward(c.PodEvents(x.reason)) {
@@ -79,10 +77,10 @@ func evictedBy(c *facts.Pod) (e corev1.Event, by evictor, ok bool) {
 	return e, by, false
 }
 
-// Gone tells of a pod that is not there any more why it went, where an event does: the API server
-// keeps them for an hour. That its containers were stopped is no sign, for a restart stops them too.
+// Gone explains why a pod was deleted, from its events, which the API server keeps for an hour. A Killing event is no evidence, because a
+// restart causes one too.
 func Gone(c *facts.Pod) []report.Finding {
-	tell := func(reason string, because ...report.Evidence) report.Finding {
+	disrupted := func(reason string, because ...report.Evidence) report.Finding {
 		d := disruptions[reason]
 		f := report.NewFinding(report.PodDisrupted, report.Proven, c.Subject(""), fmt.Sprintf("The pod no longer exists: it was deleted %s.", d.headline), because...)
 		f.Reason = report.Reason(reason)
@@ -90,16 +88,16 @@ func Gone(c *facts.Pod) []report.Finding {
 		f.Remedies = []report.Remedy{{Summary: d.fix + " Recreate the pod if no controller has done so."}}
 		return f
 	}
-	at := func(f *report.Finding, e corev1.Event) {
+	addTime := func(f *report.Finding, e corev1.Event) {
 		f.Figures = append(f.Figures, report.Figure{Name: "time", Text: c.Clocks([]time.Time{facts.LastSeen(e)})})
 	}
 	if events := c.PodEvents("Preempted"); len(events) > 0 {
 		by, because := preemptor(c)
-		f := tell("PreemptionByScheduler", because)
+		f := disrupted("PreemptionByScheduler", because)
 		if by != "" {
 			f.Figures = []report.Figure{{Name: "preemptor", Text: by}}
 		}
-		at(&f, events[len(events)-1])
+		addTime(&f, events[len(events)-1])
 		return []report.Finding{f}
 	}
 	if e, by, ok := evictedBy(c); ok {
@@ -107,23 +105,23 @@ func Gone(c *facts.Pod) []report.Finding {
 		f.Reason, f.Key = "EvictionByEvictionAPI", by.key()
 		f.State, f.Headline = "gone", by.headline
 		f.Remedies = []report.Remedy{{Summary: by.fix}}
-		at(&f, e)
+		addTime(&f, e)
 		f.Figures = append(f.Figures, report.FigureMessage.Row(check.Clip(e.Message)))
 		return []report.Finding{f}
 	}
-	// What cancels a deletion comes after what announces it.
+	// Only the last event counts, because a later one can cancel the deletion.
 	if events := c.PodEvents("TaintManagerEviction"); len(events) > 0 && exits.Stops.Is(events[len(events)-1].Message, "DeletionByTaintManager") {
 		last := events[len(events)-1]
-		f := tell("DeletionByTaintManager", facts.EventEvidence(last, "caused by a node taint"))
-		at(&f, last)
+		f := disrupted("DeletionByTaintManager", facts.EventEvidence(last, "caused by a node taint"))
+		addTime(&f, last)
 		return []report.Finding{f}
 	}
 	return nil
 }
 
-// LastSeen is what the events that are left say of a pod that ran and was deleted: what troubled it until then, or that it was told to stop.
+// LastSeen reports the last problem in the events of a deleted pod, or else that it was stopped.
 func LastSeen(c *facts.Pod) []report.Finding {
-	lives := report.Remedy{Summary: "Check the replacement pod. The logs were deleted with this pod.", Steps: change.Inspect(c.Object.Namespace, "get", "pods")}
+	checkReplacement := report.Remedy{Summary: "Check the replacement pod. The logs were deleted with this pod.", Steps: change.Inspect(c.Object.Namespace, "get", "pods")}
 	for _, t := range []struct {
 		event    string
 		table    *signatures.Table
@@ -144,7 +142,7 @@ func LastSeen(c *facts.Pod) []report.Finding {
 			f.Reason = t.reason
 			f.State, f.Headline = "gone", t.headline
 			f.Figures = []report.Figure{{Name: "time", Text: c.Clocks([]time.Time{facts.LastSeen(e)})}, report.FigureMessage.Row(check.Clip(e.Message))}
-			f.Remedies = []report.Remedy{lives}
+			f.Remedies = []report.Remedy{checkReplacement}
 			return []report.Finding{f}
 		}
 	}

@@ -15,35 +15,36 @@ import (
 
 func init() { podRule(jobHeldBySidecar, report.JobHeldBySidecar) }
 
-// helpers are containers that serve the others of a pod and do not end by themselves, by their names and images.
-var helpers = regexp.MustCompile(`(?i)istio-proxy|proxyv2|linkerd-proxy|envoy|cloud-?sql|gce-proxy|vault-agent|fluent-?(?:bit|d)|filebeat|promtail|datadog|otel|opentelemetry|jaeger-agent|kuma-sidecar|consul-dataplane|daprd|\bdind\b`)
+// sidecarNames matches the names and images of well-known sidecars, which do not exit by themselves.
+var sidecarNames = regexp.MustCompile(`(?i)istio-proxy|proxyv2|linkerd-proxy|envoy|cloud-?sql|gce-proxy|vault-agent|fluent-?(?:bit|d)|filebeat|promtail|datadog|otel|opentelemetry|jaeger-agent|kuma-sidecar|consul-dataplane|daprd|\bdind\b`)
 
-// jobHeldBySidecar speaks of a pod whose work is done while a helper runs on: it ends when all of its containers have.
+// jobHeldBySidecar reports a pod that cannot complete because a sidecar keeps running after the main containers have exited.
 func jobHeldBySidecar(c *facts.Pod) []report.Finding {
-	const takes = 2 * time.Minute // for a helper that is told to end
-	if c.Ended() || c.Object.DeletionTimestamp != nil || c.Object.Spec.RestartPolicy == corev1.RestartPolicyAlways || c.Object.Spec.RestartPolicy == "" {
+	const shutdownTime = 2 * time.Minute // for a sidecar that was asked to exit
+	alwaysRestarts := c.Object.Spec.RestartPolicy == corev1.RestartPolicyAlways || c.Object.Spec.RestartPolicy == ""
+	if endedOrDeleted(c) || alwaysRestarts {
 		return nil
 	}
-	var done, runs []facts.Container
+	var done, sidecars []facts.Container
 	for _, k := range c.Containers() {
 		switch {
 		case k.Init || k.Status == nil:
-		case k.Running() && helpers.MatchString(k.Name+" "+k.Image):
-			runs = append(runs, k)
-		case k.Status.State.Terminated != nil && !restarts(c, k) && c.At.Sub(k.Status.State.Terminated.FinishedAt.Time) > takes:
+		case k.Running() && sidecarNames.MatchString(k.Name+" "+k.Image):
+			sidecars = append(sidecars, k)
+		case k.Status.State.Terminated != nil && !restarts(c, k) && c.At.Sub(k.Status.State.Terminated.FinishedAt.Time) > shutdownTime:
 			done = append(done, k)
 		default:
-			return nil // it still works
+			return nil // a main container has not finished
 		}
 	}
-	if len(done) == 0 || len(runs) == 0 {
+	if len(done) == 0 || len(sidecars) == 0 {
 		return nil
 	}
-	helper, work := runs[0], done[len(done)-1]
+	sidecar, work := sidecars[0], done[len(done)-1]
 	end := work.Status.State.Terminated
-	f := report.NewFinding(report.JobHeldBySidecar, report.Likely, c.Subject(helper.Name), fmt.Sprintf(
-		"Container %s exited at %s with code %d, but %s is still running. The pod completes only when all of its containers have exited.", work.Name, check.UTC(end.FinishedAt.Time), end.ExitCode, helper.Name),
-		c.EndEvidence(work, "the main container has finished"), c.PodField(helper.Field("status")+".state.running.startedAt", check.UTC(helper.Status.State.Running.StartedAt.Time), "still running"))
+	f := report.NewFinding(report.JobHeldBySidecar, report.Likely, c.Subject(sidecar.Name), fmt.Sprintf(
+		"Container %s exited at %s with code %d, but %s is still running. The pod completes only when all of its containers have exited.", work.Name, check.UTC(end.FinishedAt.Time), end.ExitCode, sidecar.Name),
+		c.EndEvidence(work, "the main container has finished"), c.PodField(sidecar.Field("status")+".state.running.startedAt", check.UTC(sidecar.Status.State.Running.StartedAt.Time), "still running"))
 	how := "completed"
 	if end.ExitCode != 0 {
 		how = fmt.Sprintf("exited with code %d", end.ExitCode)
@@ -51,7 +52,7 @@ func jobHeldBySidecar(c *facts.Pod) []report.Finding {
 	f.Headline = check.Cut(fmt.Sprintf("%s %s, but this sidecar is still running", work.Name, how), check.LongestHeadline)
 	f.Figures = []report.Figure{{Name: "exited", Text: fmt.Sprintf("%s, %s ago", c.Clocks([]time.Time{end.FinishedAt.Time}), check.Lasted(c.At.Sub(end.FinishedAt.Time)))}}
 	fix := "Move the sidecar to initContainers with restartPolicy: Always (Kubernetes 1.29+), so that the kubelet stops it when the other containers exit."
-	if strings.Contains(helper.Name+helper.Image, "istio") {
+	if strings.Contains(sidecar.Name+sidecar.Image, "istio") {
 		fix = "Set ENABLE_NATIVE_SIDECARS on istiod (Kubernetes 1.29+), or disable injection for Jobs with the label sidecar.istio.io/inject: \"false\"."
 	}
 	f.Remedies = []report.Remedy{{Summary: fix}}

@@ -20,11 +20,15 @@ var exhaustedResources = signatures.Load("program-resources")
 
 // failedByItself reports whether a container's exit was neither a success nor a kill.
 func failedByItself(end *corev1.ContainerStateTerminated) bool {
-	return end != nil && end.ExitCode != 0 && end.ExitCode != exits.SIGKILL && end.Reason != facts.ReasonOOMKilled
+	return end != nil && end.ExitCode != 0 && !wasKilled(end)
 }
 
-// lastWords finds the line of a termination message that names an exhausted resource.
-func lastWords(end *corev1.ContainerStateTerminated) (m signatures.Match, line string, ok bool) {
+func wasKilled(end *corev1.ContainerStateTerminated) bool {
+	return end.ExitCode == exits.SIGKILL || end.Reason == facts.ReasonOOMKilled
+}
+
+// exhaustedInMessage finds the line of a termination message that names an exhausted resource.
+func exhaustedInMessage(end *corev1.ContainerStateTerminated) (m signatures.Match, line string, ok bool) {
 	if !failedByItself(end) || end.Message == "" {
 		return m, "", false
 	}
@@ -39,41 +43,50 @@ func lastWords(end *corev1.ContainerStateTerminated) (m signatures.Match, line s
 	return signatures.Match{}, "", false
 }
 
-// complaint is a program's own statement that a resource ran out.
-type complaint struct {
+// resourceError is a program's own message that a resource ran out.
+type resourceError struct {
 	signatures.Match
 	line     string
 	log      profile.Log
 	evidence report.Evidence
 }
 
-// exitComplaint is the one that explains a container's last exit: in its termination message, or at the end of that run's log.
-func exitComplaint(c *facts.Pod, k facts.Container) (complaint, bool) {
+// exitResourceError finds the error that explains a container's last exit, in its termination message or at the end of that run's log.
+func exitResourceError(c *facts.Pod, k facts.Container) (resourceError, bool) {
 	end := k.End()
 	if !failedByItself(end) {
-		return complaint{}, false
+		return resourceError{}, false
 	}
 	log := profile.Of(c, k).LastLog()
-	if m, line, ok := lastWords(end); ok {
-		said := c.PodField(k.EndField()+".message", check.Clip(line), "the termination message")
-		said.At = end.FinishedAt
-		return complaint{m, line, log, said}, true
+	if m, line, ok := exhaustedInMessage(end); ok {
+		evidence := c.PodField(k.EndField()+".message", check.Clip(line), "the termination message")
+		evidence.At = end.FinishedAt
+		return resourceError{m, line, log, evidence}, true
 	}
 	// A runtime's fatal error is followed by a stack trace. A general message may have been handled, unless it is nearly the last.
-	const trace, last = 200, 20
-	return complaintIn(log, func(m program.Match) bool {
+	const maxTraceLines, last = 200, 20
+	return resourceErrorIn(log, func(m program.Match) bool {
 		lines := last
 		if m.Signature().Runtime != "" {
-			lines = trace
+			lines = maxTraceLines
 		}
-		return end.ExitCode != exitSIGTERM && !killedForTimeout(log, m) && m.FromEnd <= lines && (m.Last.IsZero() || end.FinishedAt.Sub(m.Last) <= time.Minute)
+		stopped := end.ExitCode == exitSIGTERM || killedForTimeout(log, m)
+		return !stopped && m.FromEnd <= lines && loggedWithin(m, time.Minute, end.FinishedAt.Time)
 	})
 }
 
 // killedForTimeout reports whether it was gunicorn that killed a worker, which it does a second after it logs the timeout.
 func killedForTimeout(log profile.Log, m program.Match) bool {
 	timeout, ok := log.Find(program.WorkerTimeout)
-	return ok && m.Reason == program.WorkerKilled && (m.Last.Sub(timeout.Last) <= time.Minute || timeout.Last.IsZero())
+	if !ok || m.Reason != program.WorkerKilled {
+		return false
+	}
+	return loggedWithin(timeout, time.Minute, m.Last)
+}
+
+// loggedWithin reports whether a line was logged at most d before t, or has no timestamp.
+func loggedWithin(m program.Match, d time.Duration, t time.Time) bool {
+	return m.Last.IsZero() || t.Sub(m.Last) <= d
 }
 
 // lostChildren are a server's reports of a child that was killed.
@@ -82,12 +95,12 @@ var lostChildren = []program.Reason{program.WorkerKilled, program.PostgresBacken
 // survivable are the failures that end only one thread or query.
 var survivable = []program.Reason{program.JVMHeapFull, program.JVMMetaspaceFull, program.JVMDirectMemoryFull, program.SharedMemoryFull}
 
-// runningComplaint is a recent one of a container that keeps running. Clients also log the errors of their servers, so the
+// runningResourceError finds a recent error in the log of a container that keeps running. Clients also log the errors of their servers, so the
 // message must be one of the container's own runtime.
-func runningComplaint(c *facts.Pod, k facts.Container) (complaint, bool) {
+func runningResourceError(c *facts.Pod, k facts.Container) (resourceError, bool) {
 	const recent = time.Hour
 	if !k.Running() {
-		return complaint{}, false
+		return resourceError{}, false
 	}
 	p := profile.Of(c, k)
 	// Where the kernel's count of OOM kills was read, other rules report them, and a count of zero excludes them.
@@ -97,23 +110,25 @@ func runningComplaint(c *facts.Pod, k facts.Container) (complaint, bool) {
 		counted = err == nil
 	}
 	log := p.CurrentLog()
-	return complaintIn(log, func(m program.Match) bool {
+	return resourceErrorIn(log, func(m program.Match) bool {
 		from := m.Signature().Runtime
 		if m.Reason == program.SharedMemoryFull && m.Numbers["bytes"] > 0 {
 			from = program.PostgreSQL
 		}
-		own := from == "" || from == p.Runtime.Name || p.Basis == profile.Unknown && strings.Contains(k.Image, "postgres")
+		postgresImage := p.Basis == profile.Unknown && strings.Contains(k.Image, "postgres")
+		own := from == "" || from == p.Runtime.Name || postgresImage
 		lostChild := !counted && slices.Contains(lostChildren, m.Reason) && !killedForTimeout(log, m)
-		return (lostChild || slices.Contains(survivable, m.Reason)) && own && (m.Last.IsZero() || c.At.Sub(m.Last) <= recent)
+		survived := lostChild || slices.Contains(survivable, m.Reason)
+		return survived && own && loggedWithin(m, recent, c.At)
 	})
 }
 
-func complaintIn(log profile.Log, counts func(program.Match) bool) (complaint, bool) {
+func resourceErrorIn(log profile.Log, counts func(program.Match) bool) (resourceError, bool) {
 	for _, m := range log.Matches {
 		text := m.Signature().Text
 		if known, ok := exhaustedResources.Match(text); ok && counts(m) {
-			return complaint{known, text, log, log.Evidence(m, "the container's log")}, true
+			return resourceError{known, text, log, log.Evidence(m, "the container's log")}, true
 		}
 	}
-	return complaint{}, false
+	return resourceError{}, false
 }

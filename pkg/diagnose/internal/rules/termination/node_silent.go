@@ -16,17 +16,20 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-func init() { podRule(nodeSilent, report.NodeNotReady) }
+func init() { podRule(nodeNotReady, report.NodeNotReady) }
 
-// nodeSilent speaks of a pod whose node does not answer: what its status says is as old as the kubelet's last word. Where the kubelet
-// answers and the node is not ready, only pods that are well in themselves, or that it has not begun with, have that as their cause.
-func nodeSilent(c *facts.Pod) []report.Finding {
-	cond := notReadyNode(c)
-	if cond == nil || c.Ended() || len(podDisrupted(c)) > 0 || len(podNotGone(c)) > 0 {
+// nodeNotReady reports a pod on a node that is unreachable, so that its status is stale. If the node is only NotReady, that is the cause
+// just for pods that are otherwise healthy or were never started.
+func nodeNotReady(c *facts.Pod) []report.Finding {
+	cond := notReadyCondition(c)
+	if cond == nil || c.Ended() {
 		return nil
 	}
-	silent, begun := cond.Status == corev1.ConditionUnknown, c.Object.Status.StartTime != nil // only a kubelet writes it
-	if !silent && begun && !onlyNodeAtFault(c) {
+	if len(podDisrupted(c)) > 0 || len(podNotGone(c)) > 0 {
+		return nil
+	}
+	unreachable, started := cond.Status == corev1.ConditionUnknown, c.Object.Status.StartTime != nil // only a kubelet writes it
+	if !unreachable && started && !onlyNodeAtFault(c) {
 		return nil
 	}
 	since := check.UTC(cond.LastTransitionTime.Time)
@@ -35,7 +38,7 @@ func nodeSilent(c *facts.Pod) []report.Finding {
 	f := report.NewFinding(report.NodeNotReady, report.Proven, c.Subject(""), fmt.Sprintf(
 		"The kubelet on node %s has not reported since %s. The pod's status is stale, and whether it is running is unknown.", c.Node.Name, since), ready)
 	f.Remedies = []report.Remedy{{Summary: "Find out why the node is unreachable and restore it. If the machine is permanently gone, delete the node, which also deletes its pods.", Steps: change.ExplainNode(c.Node.Name)}}
-	if silent {
+	if unreachable {
 		f.State = "not reached"
 		f.Headline = "the node has been unreachable since " + since
 	} else {
@@ -44,16 +47,16 @@ func nodeSilent(c *facts.Pod) []report.Finding {
 		f.Figures = []report.Figure{report.FigureMessage.Row(check.Cut(cond.Message, 200))}
 		f.Remedies[0].Summary = "Find out why the node is NotReady. The pod is healthy and becomes Ready when the node does."
 	}
-	if !begun {
+	if !started {
 		f.Remedies[0].Summary = "Find out why the node is NotReady. Its kubelet has not started the pod."
 		if owner := metav1.GetControllerOfNoCopy(c.Object); owner != nil && owner.Kind == workload.ReplicaSet.Kind {
 			f.Remedies[0].Summary = "Find out why the node is NotReady. The pod never started, so you can delete it and its controller creates a replacement."
 		}
 	}
-	if text := becomes(c, cond); text != "" {
+	if text := evictionForecast(c, cond); text != "" {
 		f.Figures = append(f.Figures, report.Figure{Name: "next", Text: text})
 	}
-	if by, why, going := nodeGoes(c); going {
+	if by, why, removing := nodeBeingRemoved(c); removing {
 		f.Headline, f.Figures = "the node is being removed"+by, nil
 		f.Summary = fmt.Sprintf("Node %s is being removed%s, and its kubelet has not reported since %s. The pod is lost with the node, regardless of its status.", c.Node.Name, by, since)
 		f.Because = append(f.Because, why...)
@@ -65,8 +68,8 @@ func nodeSilent(c *facts.Pod) []report.Finding {
 	return []report.Finding{f}
 }
 
-// notReadyNode is the condition of a node that is not ready, nil for one that is.
-func notReadyNode(c *facts.Pod) *corev1.NodeCondition {
+// notReadyCondition returns the node's Ready condition if it is not True, or nil.
+func notReadyCondition(c *facts.Pod) *corev1.NodeCondition {
 	if c.Node.Object == nil {
 		return nil
 	}
@@ -80,8 +83,8 @@ func notReadyNode(c *facts.Pod) *corev1.NodeCondition {
 	return &all[i]
 }
 
-// onlyNodeAtFault says that all containers of the pod are ready, and the pod is not: the control plane says so of each pod of a node
-// that is not.
+// onlyNodeAtFault reports whether all containers are ready and the pod is not. The node controller marks every pod of a NotReady node
+// this way.
 func onlyNodeAtFault(c *facts.Pod) bool {
 	s := c.Object.Status
 	return len(s.ContainerStatuses) > 0 && !slices.ContainsFunc(s.ContainerStatuses, func(k corev1.ContainerStatus) bool { return !k.Ready }) &&
@@ -90,28 +93,29 @@ func onlyNodeAtFault(c *facts.Pod) bool {
 		})
 }
 
-// becomes is what happens to a pod if its node stays as it is, by its tolerations and its owner; "" where that is not known.
-func becomes(c *facts.Pod, cond *corev1.NodeCondition) string {
+// evictionForecast describes what happens to the pod if its node does not recover, or returns "" if that is unknown.
+func evictionForecast(c *facts.Pod, cond *corev1.NodeCondition) string {
 	taint, since := corev1.TaintNodeUnreachable, cond.LastTransitionTime.Time
 	if cond.Status == corev1.ConditionFalse {
 		taint = corev1.TaintNodeNotReady
 	}
-	var bears *corev1.Toleration
+	var toleration *corev1.Toleration
 	for i, t := range c.Object.Spec.Tolerations {
-		if (t.Key == "" || t.Key == taint) && (t.Effect == "" || t.Effect == corev1.TaintEffectNoExecute) {
-			bears = &c.Object.Spec.Tolerations[i]
+		matchesKey, matchesEffect := t.Key == "" || t.Key == taint, t.Effect == "" || t.Effect == corev1.TaintEffectNoExecute
+		if matchesKey && matchesEffect {
+			toleration = &c.Object.Spec.Tolerations[i]
 			break
 		}
 	}
-	if bears == nil {
+	if toleration == nil {
 		return ""
 	}
-	if bears.TolerationSeconds == nil {
+	if toleration.TolerationSeconds == nil {
 		return "the pod tolerates the taint, so it stays and resumes when the node recovers"
 	}
-	at := since.Add(time.Duration(*bears.TolerationSeconds) * time.Second)
+	at := since.Add(time.Duration(*toleration.TolerationSeconds) * time.Second)
 	if !at.After(c.At) {
-		return "" // something keeps the control plane from it, such as most nodes of a zone that are silent
+		return "" // the eviction is overdue, as when most nodes of a zone are unreachable
 	}
 	text := fmt.Sprintf("the pod is evicted at %s, and ", at.UTC().Format("15:04 UTC"))
 	switch owner := metav1.GetControllerOfNoCopy(c.Object); {
@@ -124,8 +128,8 @@ func becomes(c *facts.Pod, cond *corev1.NodeCondition) string {
 	}
 }
 
-// nodeGoes says whether the pod's node is on its way out, and by whom.
-func nodeGoes(c *facts.Pod) (by string, why []report.Evidence, going bool) {
+// nodeBeingRemoved reports whether the pod's node is being deleted, and by which component.
+func nodeBeingRemoved(c *facts.Pod) (by string, why []report.Evidence, removing bool) {
 	node := c.Node.Object
 	if node == nil || node.DeletionTimestamp == nil {
 		return "", nil, false

@@ -17,8 +17,7 @@ import (
 
 func init() { podRule(podDisrupted, report.PodDisrupted) }
 
-// disruptions are who ends a pod from outside of its node, by the reason of its condition
-// DisruptionTarget.
+// disruptions describes the reasons of the DisruptionTarget condition that the control plane sets.
 var disruptions = map[string]struct{ headline, fix string }{
 	"DeletionByTaintManager": {"because the node has a taint that the pod does not tolerate", "Find out why the node has the taint."},
 	"PreemptionByScheduler":  {"to free capacity for a higher-priority pod", "Raise the pod's priority, or add capacity to the cluster."},
@@ -26,9 +25,8 @@ var disruptions = map[string]struct{ headline, fix string }{
 	"DeletionByPodGC":        {"because the node no longer exists", "Find out why the node was removed."},
 }
 
-// statusEnds are why a kubelet, or the control plane for a node that is silent, ended a pod, by
-// the reason in the pod's status.
-var statusEnds = map[string]struct{ headline, fix string }{
+// statusReasons describes the values of status.reason with which a kubelet, or the node controller, fails a pod.
+var statusReasons = map[string]struct{ headline, fix string }{
 	"Terminated":       {"the node shut down", "No change to the pod is needed."},
 	"Shutdown":         {"the node shut down", "No change to the pod is needed."}, // kubelets before 1.22
 	"Preempting":       {"the kubelet preempted the pod to admit a critical pod", "To avoid preemption, keep free capacity on the node or raise the pod's priority."},
@@ -36,11 +34,10 @@ var statusEnds = map[string]struct{ headline, fix string }{
 	"DeadlineExceeded": {"the pod exceeded activeDeadlineSeconds", "Check the log for what took so long, or raise activeDeadlineSeconds."},
 }
 
-// endedByStatus speaks of a pod whose status says who ended it. Where a container was killed
-// for it, exit-137-not-oom says the same.
-func endedByStatus(c *facts.Pod) []report.Finding {
+// terminatedByStatus reports a failed pod by its status.reason. If a container was killed for it, exit-137-not-oom reports that instead.
+func terminatedByStatus(c *facts.Pod) []report.Finding {
 	s := c.Object.Status
-	end, ok := statusEnds[s.Reason]
+	end, ok := statusReasons[s.Reason]
 	killed := slices.ContainsFunc(c.Containers(), func(k facts.Container) bool { return k.End() != nil && k.End().ExitCode == exits.SIGKILL })
 	if !ok || killed || s.Phase != corev1.PodFailed {
 		return nil
@@ -63,13 +60,12 @@ func endedByStatus(c *facts.Pod) []report.Finding {
 	return []report.Finding{f}
 }
 
-// podDisrupted speaks of a pod that the control plane ends. What its containers end with then
-// follows from that.
+// podDisrupted reports a pod that the control plane terminates. The exit codes of its containers are only a consequence.
 func podDisrupted(c *facts.Pod) []report.Finding {
 	reason, because := exits.DisruptionTarget(c)
 	d, ok := disruptions[reason]
 	if !ok {
-		return endedByStatus(c)
+		return terminatedByStatus(c)
 	}
 	if c.Object.DeletionTimestamp == nil && !c.Ended() {
 		return nil
@@ -95,7 +91,7 @@ func podDisrupted(c *facts.Pod) []report.Finding {
 	return []report.Finding{f}
 }
 
-// evictingTaints are those of the node that end pods.
+// evictingTaints lists the node's NoExecute taints.
 func evictingTaints(c *facts.Pod) (string, report.Evidence) {
 	if c.Node.Object == nil {
 		return "", report.Evidence{}

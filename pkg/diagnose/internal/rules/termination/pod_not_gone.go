@@ -27,11 +27,14 @@ import (
 
 func init() { podRule(podNotGone, report.PodNotGone) }
 
-// podNotGone speaks of a pod that was deleted and is there after its grace period: deletionTimestamp is when that ends.
+// podNotGone reports a pod that still exists after its deletionTimestamp, which is the end of its grace period.
 func podNotGone(c *facts.Pod) []report.Finding {
-	const takes = time.Minute // for the kubelet to clean up after the last container
+	const cleanupTime = time.Minute // for the kubelet to clean up after the last container
 	since := c.Object.DeletionTimestamp
-	if since == nil || c.At.Sub(since.Time) < takes || silentSince(c) != nil && len(podDisrupted(c)) > 0 { // the silent node is why it was deleted too
+	if since == nil || c.At.Sub(since.Time) < cleanupTime {
+		return nil
+	}
+	if unreachableCondition(c) != nil && len(podDisrupted(c)) > 0 { // pod-disrupted reports the unreachable node
 		return nil
 	}
 	late := check.Lasted(c.At.Sub(since.Time))
@@ -46,38 +49,38 @@ func podNotGone(c *facts.Pod) []report.Finding {
 		f.Headline = fmt.Sprintf("node %s no longer exists, so no kubelet can confirm the deletion", name)
 		force.Summary = "Force-delete the pod. No kubelet is left to confirm that it has stopped."
 		f.Remedies = []report.Remedy{force}
-	case silentSince(c) != nil:
+	case unreachableCondition(c) != nil:
 		f.Reason = "NodeUnreachable"
 		f.Headline = fmt.Sprintf("node %s is unreachable", name)
-		f.Because = append(f.Because, c.APIEvidence("status.conditions[Ready]", string(corev1.ConditionUnknown), silentSince(c).Message))
+		f.Because = append(f.Because, c.APIEvidence("status.conditions[Ready]", string(corev1.ConditionUnknown), unreachableCondition(c).Message))
 		lostWithNode(c, &f, force)
-	case len(c.Object.Finalizers) > 0 && !anyRuns(c):
+	case len(c.Object.Finalizers) > 0 && !anyRunning(c):
 		f.Headline = check.Cut("blocked by finalizer "+c.Object.Finalizers[0], check.LongestHeadline)
 		f.Because = append(f.Because, c.PodField("metadata.finalizers", strings.Join(c.Object.Finalizers, ", "), "the API server keeps the pod until these are removed"))
-		see := "Check why the finalizer's controller does not remove it. If that controller no longer exists, remove the finalizer:"
+		advice := "Check why the finalizer's controller does not remove it. If that controller no longer exists, remove the finalizer:"
 		if owner := facts.FinalizerOwner(c.Object.Finalizers[0]); owner != "" {
-			see = fmt.Sprintf("Check the status and logs of %s, which owns the finalizer. If it is permanently gone, remove the finalizer:", owner)
+			advice = fmt.Sprintf("Check the status and logs of %s, which owns the finalizer. If it is permanently gone, remove the finalizer:", owner)
 		}
-		f.Remedies = []report.Remedy{{Summary: see, Steps: change.RemoveFinalizers(pod), Cautions: report.Warn(report.CautionSideEffect, "This skips the cleanup that the finalizers protect.")}}
+		f.Remedies = []report.Remedy{{Summary: advice, Steps: change.RemoveFinalizers(pod), Cautions: report.Warn(report.CautionSideEffect, "This skips the cleanup that the finalizers protect.")}}
 		f.Reason, f.Key, f.ShortFix = "Finalizer", c.Object.Finalizers[0], "check the finalizer"
-	case nodeBack(c) > 0 && nodeBack(c) < returns:
+	case sinceNodeRecovered(c) > 0 && sinceNodeRecovered(c) < recoveryTime:
 		f.Reason, f.ShortFix = "NodeRecovering", "wait"
 		f.Cap(report.Likely)
-		f.Headline = fmt.Sprintf("the node recovered %s ago and has not terminated the pod yet", check.Lasted(nodeBack(c)))
+		f.Headline = fmt.Sprintf("the node recovered %s ago and has not terminated the pod yet", check.Lasted(sinceNodeRecovered(c)))
 		f.Remedies = []report.Remedy{{Summary: "Wait a few minutes while the kubelet cleans up pods deleted during the outage. If the pod remains, check the kubelet log.", Steps: nodefix.ReadKubeletLog(c.Node)}}
 	default:
 		f.Reason = "KubeletPending"
-		kubeletKeeps(c, &f)
+		explainKubeletDelay(c, &f)
 	}
 	f.Summary = fmt.Sprintf("The pod's deletion was due at %s, but the pod still exists: %s.", check.UTC(since.Time), f.Headline)
 	return []report.Finding{f}
 }
 
-// returns is how long a kubelet that is back may take for what was deleted while it was away.
-const returns = 5 * time.Minute
+// recoveryTime is how long a recovered kubelet may take to clean up the pods that were deleted during its outage.
+const recoveryTime = 5 * time.Minute
 
-// nodeBack is how long ago the node became ready again after the pod was deleted; 0 where it was all the time.
-func nodeBack(c *facts.Pod) time.Duration {
+// sinceNodeRecovered returns how long ago the node became Ready, or 0 if that was before the pod's deletion.
+func sinceNodeRecovered(c *facts.Pod) time.Duration {
 	if c.Node.Object == nil || c.Object.DeletionTimestamp == nil {
 		return 0
 	}
@@ -89,10 +92,10 @@ func nodeBack(c *facts.Pod) time.Duration {
 	return 0
 }
 
-// outOfService is the first minor version in which the taint of that name lets go of a lost node's pods and volumes by default.
-const outOfService = 26
+// outOfServiceMinor is the first minor version in which the out-of-service taint is enabled by default.
+const outOfServiceMinor = 26
 
-// lostWithNode says what becomes of a deleted pod whose node is silent: who makes another, and when.
+// lostWithNode adds whether and when a terminating pod on an unreachable node is replaced, and the fix.
 func lostWithNode(c *facts.Pod, f *report.Finding, force report.Remedy) {
 	force.Summary = "Restore the node, and the deletion completes. If the machine is permanently off, force-delete the pod."
 	owner := metav1.GetControllerOfNoCopy(c.Object)
@@ -102,7 +105,7 @@ func lostWithNode(c *facts.Pod, f *report.Finding, force report.Remedy) {
 	} else if owner != nil && owner.Kind == "StatefulSet" {
 		f.Figures = append(f.Figures, report.Figure{Name: "next", Text: "the StatefulSet creates no replacement until this pod is deleted"})
 		kubelet, err := version.ParseGeneric(c.Node.Object.Status.NodeInfo.KubeletVersion)
-		if err == nil && kubelet.Minor() >= outOfService {
+		if err == nil && kubelet.Minor() >= outOfServiceMinor {
 			force.Summary = "Restore the node, and the deletion completes. If the machine is permanently off, taint the node out-of-service to release its pods and volumes."
 			force.Steps = change.Taint(c.Node.Object, corev1.Taint{Key: corev1.TaintNodeOutOfService, Value: "nodeshutdown", Effect: corev1.TaintEffectNoExecute})
 			force.Steps = force.Steps.Making(change.Deletes, force.Steps.Edits()...)
@@ -111,7 +114,7 @@ func lostWithNode(c *facts.Pod, f *report.Finding, force report.Remedy) {
 	f.Remedies = []report.Remedy{force}
 }
 
-// replacement is a pod of the same controller that was made since this one was deleted, and runs.
+// replacement returns a running pod of the same controller that was created after this one was deleted.
 func replacement(c *facts.Pod, owner *metav1.OwnerReference) *corev1.Pod {
 	if owner == nil {
 		return nil
@@ -120,8 +123,10 @@ func replacement(c *facts.Pod, owner *metav1.OwnerReference) *corev1.Pod {
 	pods, _ := c.Snap.Pods()
 	for i := range pods {
 		p := &pods[i]
-		if by := metav1.GetControllerOfNoCopy(p); by != nil && by.UID == owner.UID && p.UID != c.Object.UID && p.DeletionTimestamp == nil &&
-			p.Status.Phase == corev1.PodRunning && !p.CreationTimestamp.Time.Before(deleted) {
+		by := metav1.GetControllerOfNoCopy(p)
+		sibling := by != nil && by.UID == owner.UID && p.UID != c.Object.UID
+		running := p.DeletionTimestamp == nil && p.Status.Phase == corev1.PodRunning
+		if sibling && running && !p.CreationTimestamp.Time.Before(deleted) {
 			return p
 		}
 	}
@@ -130,50 +135,52 @@ func replacement(c *facts.Pod, owner *metav1.OwnerReference) *corev1.Pod {
 
 var teardownErrors = signatures.Load("pod-teardown")
 
-// kubeletKeeps says what a kubelet that runs says of the pod that it does not get rid of.
-func kubeletKeeps(c *facts.Pod, f *report.Finding) {
-	words := ""
-	events := slices.DeleteFunc(c.PodEvents("FailedKillPod", "FailedSync"), func(e corev1.Event) bool { // the second up to 1.7
+// explainKubeletDelay adds the error for which a healthy kubelet has not terminated the pod.
+func explainKubeletDelay(c *facts.Pod, f *report.Finding) {
+	message := ""
+	events := slices.DeleteFunc(c.PodEvents("FailedKillPod", "FailedSync"), func(e corev1.Event) bool { // kubelets up to 1.7 use FailedSync
 		return e.Reason == "FailedSync" && !exits.Stops.Is(e.Message, "FailedKillPod")
 	})
 	if len(events) > 0 {
 		last := events[len(events)-1]
-		words = last.Message
+		message = last.Message
 		f.Because = append(f.Because, facts.EventEvidence(last, "the kubelet failed to stop the pod"))
 	} else if line := lastErrorOfPod(c); line != "" {
-		words = line
+		message = line
 		f.Because = append(f.Because, facts.KubeletSays(line, "the latest error for the pod"))
 	}
-	if words != "" {
-		f.Headline = check.Cut(facts.CauseIn(words), check.LongestHeadline)
-		f.Figures = append([]report.Figure{report.FigureMessage.Row(check.Clip(facts.CauseIn(words)))}, f.Figures...)
+	if message != "" {
+		f.Headline = check.Cut(facts.CauseIn(message), check.LongestHeadline)
+		f.Figures = append([]report.Figure{report.FigureMessage.Row(check.Clip(facts.CauseIn(message)))}, f.Figures...)
 		f.Remedies = []report.Remedy{{Summary: "Fix the error that the kubelet reports on the node. The kubelet retries automatically.", Steps: nodefix.ReadKubeletLog(c.Node)}}
-		if cause, known := diagnosis.Recognize(c.Node, words, teardownErrors, diagnosis.NetworkErrors, diagnosis.RuntimeErrors); known {
+		if cause, known := diagnosis.Recognize(c.Node, message, teardownErrors, diagnosis.NetworkErrors, diagnosis.RuntimeErrors); known {
 			cause.Describe(f)
 		}
 		return
 	}
 	f.Cap(report.Likely)
 	f.Headline = "the kubelet has not terminated the pod yet"
-	if !anyRuns(c) {
+	if !anyRunning(c) {
 		f.Headline = "the containers have exited, but the kubelet has not finished cleanup"
 	}
 	f.Remedies = []report.Remedy{{Summary: "Check the kubelet log for a stuck container, network teardown or volume unmount. If the log never mentions the pod, restart the kubelet.", Steps: nodefix.ReadKubeletLog(c.Node)}}
 }
 
-// ofFailure are lines of a kubelet that could not do something.
-var ofFailure = regexp.MustCompile(`(?i)\bfailed\b|\berror\b`)
+// failureLine matches a kubelet log line that reports a failure.
+var failureLine = regexp.MustCompile(`(?i)\bfailed\b|\berror\b`)
 
-// ofUnmount are lines about a volume that is taken from a node: they name it, and often no pod.
-var ofUnmount = regexp.MustCompile(`(?i)unmount|teardown|GetDeviceMountRefs`)
+// unmountLine matches a line about unmounting a volume. Such a line often names no pod.
+var unmountLine = regexp.MustCompile(`(?i)unmount|teardown|GetDeviceMountRefs`)
 
-// volumeNames are those of the PersistentVolumes that the pod's claims are bound to.
+// volumeNames returns the quoted names of the PersistentVolumes that the pod's claims are bound to.
 func volumeNames(c *facts.Pod) []string {
 	var out []string
 	claims, _ := c.Snap.PersistentVolumeClaims()
 	for _, v := range c.Object.Spec.Volumes {
 		for i := range claims {
-			if p := &claims[i]; v.PersistentVolumeClaim != nil && p.Name == v.PersistentVolumeClaim.ClaimName && p.Namespace == c.Object.Namespace && p.Spec.VolumeName != "" {
+			p := &claims[i]
+			mounted := v.PersistentVolumeClaim != nil && p.Name == v.PersistentVolumeClaim.ClaimName && p.Namespace == c.Object.Namespace
+			if mounted && p.Spec.VolumeName != "" {
 				out = append(out, `"`+p.Spec.VolumeName+`"`, `\"`+p.Spec.VolumeName+`\"`)
 			}
 		}
@@ -181,7 +188,7 @@ func volumeNames(c *facts.Pod) []string {
 	return out
 }
 
-// lastErrorOfPod is the last line of the kubelet's log that tells of a failure with the pod, without what stands before its words.
+// lastErrorOfPod returns the kubelet's last logged failure for the pod, without the klog header.
 func lastErrorOfPod(c *facts.Pod) string {
 	data, err := c.Files.File("kubelet.log")
 	if err != nil || c.UID == "" {
@@ -190,8 +197,8 @@ func lastErrorOfPod(c *facts.Pod) string {
 	volumes := volumeNames(c)
 	last := ""
 	for line := range strings.SplitSeq(string(data), "\n") {
-		of := strings.Contains(line, c.UID) || ofUnmount.MatchString(line) && slices.ContainsFunc(volumes, func(name string) bool { return strings.Contains(line, name) })
-		if of && ofFailure.MatchString(line) {
+		aboutVolume := unmountLine.MatchString(line) && slices.ContainsFunc(volumes, func(name string) bool { return strings.Contains(line, name) })
+		if (aboutVolume || strings.Contains(line, c.UID)) && failureLine.MatchString(line) {
 			last = line
 		}
 	}
@@ -201,7 +208,7 @@ func lastErrorOfPod(c *facts.Pod) string {
 	return strings.TrimSpace(last)
 }
 
-// nodeGone says whether the pod's node is none of the cluster's: the API server said so, or all nodes are known.
+// nodeGone reports whether the pod's node was deleted: the API server returned NotFound, or the complete list of nodes lacks it.
 func nodeGone(c *facts.Pod) bool {
 	if c.Object.Spec.NodeName == "" || c.Node.Object != nil {
 		return false
@@ -214,8 +221,8 @@ func nodeGone(c *facts.Pod) bool {
 	return err == nil && len(nodes) > 0
 }
 
-// silentSince is the condition of a node that does not answer any more, nil for one that does.
-func silentSince(c *facts.Pod) *corev1.NodeCondition {
+// unreachableCondition returns the node's Ready condition if it is Unknown, or nil.
+func unreachableCondition(c *facts.Pod) *corev1.NodeCondition {
 	if c.Node.Object == nil {
 		return nil
 	}
@@ -229,4 +236,6 @@ func silentSince(c *facts.Pod) *corev1.NodeCondition {
 	return &all[i]
 }
 
-func anyRuns(c *facts.Pod) bool { return slices.ContainsFunc(c.Containers(), facts.Container.Running) }
+func anyRunning(c *facts.Pod) bool {
+	return slices.ContainsFunc(c.Containers(), facts.Container.Running)
+}

@@ -18,31 +18,31 @@ import (
 func init() { podRule(probeFailing, report.ProbeFailing) }
 
 const (
-	// settling is how long a container may take to pass its probes before that is worth telling.
-	settling = time.Minute
-	// lately is how old the last failure of a liveness probe may be: one that passed again is no trouble.
-	lately = 5 * time.Minute
+	// probeGrace is how long a container may take to pass its probes before that is reported.
+	probeGrace = time.Minute
+	// recentFailure is the maximum age of a liveness probe failure that is still reported.
+	recentFailure = 5 * time.Minute
 )
 
-// probeFailing speaks of containers that run and whose probe fails all the same: such a pod gets no traffic, or is restarted soon.
+// probeFailing reports running containers whose probe fails. Such a pod receives no traffic, or is restarted soon.
 func probeFailing(c *facts.Pod) []report.Finding {
-	if c.Ended() || c.Object.DeletionTimestamp != nil {
+	if endedOrDeleted(c) {
 		return nil
 	}
 	var out []report.Finding
 	for _, k := range c.Containers() {
-		if !k.Running() || k.Init && !k.Sidecar {
+		if !k.Running() || (k.Init && !k.Sidecar) {
 			continue
 		}
 		status, started := k.Status, k.Status.State.Running.StartedAt.Time
 		ran := c.At.Sub(started)
 		switch {
 		case k.StartupProbe != nil && status.Started != nil && !*status.Started:
-			if ran >= settling {
+			if ran >= probeGrace {
 				out = append(out, failing(c, k, exits.StartupProbeFailed, k.StartupProbe, fmt.Sprintf("has run for %s without passing its startup probe", check.Lasted(ran)), report.Proven))
 			}
 		case k.ReadinessProbe != nil && !status.Ready:
-			if ran >= settling && (ran >= readyBy(k.ReadinessProbe) || len(probeEvents(c, k, exits.ReadinessProbeFailed)) > 0) {
+			if ran >= probeGrace && (ran >= readyBy(k.ReadinessProbe) || len(probeEvents(c, k, exits.ReadinessProbeFailed)) > 0) {
 				out = append(out, failing(c, k, exits.ReadinessProbeFailed, k.ReadinessProbe, "is running but fails its readiness probe, so it receives no traffic", report.Proven))
 			}
 		case k.LivenessProbe != nil:
@@ -51,7 +51,7 @@ func probeFailing(c *facts.Pod) []report.Finding {
 				failures += int(max(e.Count, 1))
 				last = facts.LastSeen(e)
 			}
-			if failures >= 2 && c.At.Sub(last) <= lately {
+			if failures >= 2 && c.At.Sub(last) <= recentFailure {
 				inRow := cmp.Or(k.LivenessProbe.FailureThreshold, 3)
 				out = append(out, failing(c, k, exits.LivenessProbeFailed, k.LivenessProbe, fmt.Sprintf("the liveness probe is failing; %d failures in a row trigger a restart", inRow), report.Likely))
 			}
@@ -67,7 +67,7 @@ func readyBy(p *corev1.Probe) time.Duration {
 	return time.Duration(min(int64(p.InitialDelaySeconds)+runs+int64(max(p.TimeoutSeconds, 1)), math.MaxInt32)) * time.Second
 }
 
-// probeEvents are those of a probe that failed in the present run.
+// probeEvents returns a probe's Unhealthy events in the container's current run.
 func probeEvents(c *facts.Pod, k facts.Container, reason report.Reason) []corev1.Event {
 	var out []corev1.Event
 	for _, e := range exits.ContainerEvents(c, k, "Unhealthy") {
@@ -78,8 +78,8 @@ func probeEvents(c *facts.Pod, k facts.Container, reason report.Reason) []corev1
 	return out
 }
 
-func failing(c *facts.Pod, k facts.Container, reason report.Reason, probe *corev1.Probe, headline string, sure report.Confidence) report.Finding {
-	f := report.NewFinding(report.ProbeFailing, sure, c.Subject(k.Name), fmt.Sprintf("Container %s %s.", k.Name, headline))
+func failing(c *facts.Pod, k facts.Container, reason report.Reason, probe *corev1.Probe, headline string, confidence report.Confidence) report.Finding {
+	f := report.NewFinding(report.ProbeFailing, confidence, c.Subject(k.Name), fmt.Sprintf("Container %s %s.", k.Name, headline))
 	name := exits.ProbeKind(reason)
 	f.Reason = reason
 	if reason == exits.LivenessProbeFailed { // it may well be ready
@@ -107,8 +107,8 @@ func failing(c *facts.Pod, k facts.Container, reason report.Reason, probe *corev
 		const longest = 200
 		f.Figures = append(f.Figures, report.FigureMessage.Row(check.CutInside(p.Failed.Message, longest)))
 	}
-	if often := usually(k, atProbe); often != "" {
-		fix += " " + often
+	if hint := imageHint(k, atProbe); hint != "" {
+		fix += " " + hint
 	}
 	f.Remedies = []report.Remedy{{
 		Summary: fix,

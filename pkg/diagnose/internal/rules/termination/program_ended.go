@@ -16,11 +16,8 @@ import (
 
 func init() { podRule(programEnded, report.ProgramEnded) }
 
-// programEnded speaks of a container whose program ended with an exit code of its own: of one that is not started again or not
-// yet, and of one that runs and keeps ending. A restart or two are usual while what it needs is not there yet, so a
-// second one counts only for some minutes.
+// programEnded reports a container whose program chose its exit code: one that is terminated, or one that runs and keeps exiting.
 func programEnded(c *facts.Pod) []report.Finding {
-	const several, lately, justNow = 3, 24 * time.Hour, 5 * time.Minute
 	_, evicted := nodepressure.Evicted(c)
 	if evicted || c.Object.DeletionTimestamp != nil || len(podDisrupted(c)) > 0 {
 		return nil
@@ -31,14 +28,18 @@ func programEnded(c *facts.Pod) []report.Finding {
 		if end == nil || end.FinishedAt.IsZero() {
 			continue
 		}
-		over := k.Status.State.Terminated != nil
-		ago, count := c.At.Sub(end.FinishedAt.Time), k.Status.RestartCount
-		keepsEnding := k.Running() && !c.Ended() && (count >= several && ago <= lately || count == several-1 && ago <= justNow && !c.NoClock)
-		quits := keepsEnding && end.ExitCode == 0 && end.Reason == "Completed" && restarts(c, k)
-		if !ownEnd(end) && !quits || !keepsEnding && !over || over && k.Status.RestartCount >= 2 && restarts(c, k) { // which is crash-loop-backoff
+		terminated := k.Status.State.Terminated != nil
+		keepsExiting := k.Running() && !c.Ended() && exitsRepeatedly(c, k)
+		completed := end.ExitCode == 0 && end.Reason == "Completed"
+		exitsCleanly := keepsExiting && completed && restarts(c, k)
+		if !exitedByItself(end) && !exitsCleanly {
 			continue
 		}
-		if _, said := exitComplaint(c, k); said {
+		crashLooping := terminated && k.Status.RestartCount >= 2 && restarts(c, k) // crash-loop-backoff reports it
+		if current := keepsExiting || terminated; !current || crashLooping {
+			continue
+		}
+		if _, exhausted := exitResourceError(c, k); exhausted {
 			continue // program-lacked-memory
 		}
 		if p, failed := exits.ProbeFailed(c, k, end); failed && p.InRun {
@@ -46,7 +47,7 @@ func programEnded(c *facts.Pod) []report.Finding {
 		}
 		again := "It will not be restarted."
 		switch {
-		case keepsEnding:
+		case keepsExiting:
 			again = fmt.Sprintf("It was restarted, and had been restarted %s before.", check.Times(uint64(k.Status.RestartCount-1)))
 		case restarts(c, k) && !c.Ended():
 			again = "It will be restarted soon."
@@ -63,29 +64,30 @@ func programEnded(c *facts.Pod) []report.Finding {
 		if shell, ok := shellCodes[end.ExitCode]; ok {
 			f.Headline, advice = fmt.Sprintf("%s (exit code %d)", shell.said, end.ExitCode), shell.fix
 		}
-		if over {
+		if terminated {
 			f.State = "ended"
 		}
 		if end.Message != "" {
 			f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(lastLine(end.Message)))}
 		}
 		f.Figures = append(f.Figures, exits.Figures(c, k, "exited", "")...)
-		if quits {
+		if exitsCleanly {
 			f.Headline, advice = "the main process exits successfully (exit code 0) and is restarted", "Use a long-running command, or run the workload as a Job. If the process should keep running, check the log for why it exits."
 		}
-		advice = afterEnd(c, &f, k, end, advice)
+		advice = exitAdvice(c, &f, k, end, advice)
 		f.Remedies = []report.Remedy{fix.LastLog(c, k.Name, advice)}
 		out = append(out, f)
 	}
 	return out
 }
 
-// ownEnd says whether a program ended by itself: signals give codes from 129 on, and 255 is what exit(-1) gives.
-func ownEnd(end *corev1.ContainerStateTerminated) bool {
-	return end.Reason == "Error" && (end.ExitCode >= 1 && end.ExitCode <= 128 || end.ExitCode == 255)
+// exitedByItself reports whether the program chose its exit code. Signals give codes from 129 on, and exit(-1) gives 255.
+func exitedByItself(end *corev1.ContainerStateTerminated) bool {
+	belowSignals := end.ExitCode >= 1 && end.ExitCode <= 128
+	return end.Reason == "Error" && (belowSignals || end.ExitCode == 255)
 }
 
-// runsAs is the user that the pod's spec has a container run as, "" for that of its image.
+// runsAs returns the non-root user that the spec sets for a container, or "".
 func runsAs(c *facts.Pod, k facts.Container) string {
 	user := (*int64)(nil)
 	if s := c.Object.Spec.SecurityContext; s != nil {
@@ -99,3 +101,16 @@ func runsAs(c *facts.Pod, k facts.Container) string {
 	}
 	return fmt.Sprintf("user %d", *user)
 }
+
+// exitsRepeatedly reports whether a container has restarted often and recently. A restart or two are normal while a dependency starts, so
+// a second one counts only for a few minutes.
+func exitsRepeatedly(c *facts.Pod, k facts.Container) bool {
+	ago := c.At.Sub(k.End().FinishedAt.Time)
+	if k.Status.RestartCount == 2 {
+		return ago <= 5*time.Minute && !c.NoClock
+	}
+	return k.Status.RestartCount > 2 && ago <= 24*time.Hour
+}
+
+// endedOrDeleted reports whether the pod is in a terminal phase or is terminating.
+func endedOrDeleted(c *facts.Pod) bool { return c.Ended() || c.Object.DeletionTimestamp != nil }

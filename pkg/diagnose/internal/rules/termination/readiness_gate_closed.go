@@ -13,31 +13,31 @@ import (
 
 func init() { podRule(readinessGateClosed, report.ReadinessGateClosed) }
 
-// readinessGateClosed speaks of a pod whose containers are ready, and that waits for a condition which a controller outside has to set.
+// readinessGateClosed reports a pod whose containers are ready, but whose readiness gate is not satisfied.
 func readinessGateClosed(c *facts.Pod) []report.Finding {
 	conditions := map[corev1.PodConditionType]corev1.PodCondition{}
 	for _, cond := range c.Object.Status.Conditions {
 		conditions[cond.Type] = cond
 	}
-	ready, told := conditions[corev1.PodReady]
-	if !told || ready.Status == corev1.ConditionTrue || conditions[corev1.ContainersReady].Status != corev1.ConditionTrue ||
-		c.Ended() || c.Object.DeletionTimestamp != nil || c.At.Sub(ready.LastTransitionTime.Time) < settling {
+	ready, reported := conditions[corev1.PodReady]
+	onlyContainersReady := reported && ready.Status != corev1.ConditionTrue && conditions[corev1.ContainersReady].Status == corev1.ConditionTrue
+	if !onlyContainersReady || endedOrDeleted(c) || c.At.Sub(ready.LastTransitionTime.Time) < probeGrace {
 		return nil
 	}
 	for _, gate := range c.Object.Spec.ReadinessGates {
-		cond, there := conditions[gate.ConditionType]
-		if there && cond.Status == corev1.ConditionTrue {
+		cond, set := conditions[gate.ConditionType]
+		if set && cond.Status == corev1.ConditionTrue {
 			continue
 		}
 		name := string(gate.ConditionType)
-		says, state := "no controller has set this condition", "missing"
-		if there {
-			says, state = strings.Trim(cond.Reason+": "+cond.Message, ": "), string(cond.Status)
+		message, state := "no controller has set this condition", "missing"
+		if set {
+			message, state = strings.Trim(cond.Reason+": "+cond.Message, ": "), string(cond.Status)
 		}
 		f := report.NewFinding(report.ReadinessGateClosed, report.Proven, c.Subject(""), fmt.Sprintf("The pod's containers are ready, but readiness gate %s is not satisfied (%s), so the pod receives no traffic.", check.Cut(name, 100), state),
-			c.PodField("status.conditions["+name+"]", state, says), c.PodField("status.conditions[Ready]", string(ready.Status), ready.Message))
+			c.PodField("status.conditions["+name+"]", state, message), c.PodField("status.conditions[Ready]", string(ready.Status), ready.Message))
 		f.Headline = check.Cut("the containers are ready, but a readiness gate blocks traffic to the pod", check.LongestHeadline)
-		f.Figures = []report.Figure{{Name: "gate", Text: check.Cut(name, 100)}, report.FigureMessage.Row(check.Clip(says))}
+		f.Figures = []report.Figure{{Name: "gate", Text: check.Cut(name, 100)}, report.FigureMessage.Row(check.Clip(message))}
 		f.Remedies = []report.Remedy{{Summary: "Check the controller that sets this condition."}}
 		if strings.Contains(name, "elbv2") || strings.Contains(name, "load-balancer") {
 			f.Remedies[0].Summary = "Check the target's health in the load balancer, the firewall rules, and the load balancer controller's log. The gate passes when the health check does."

@@ -16,27 +16,27 @@ import (
 
 func init() { podRule(restartedByProbe, report.RestartedByProbe) }
 
-// restartedByProbe speaks of a container that the kubelet told to stop because its liveness
-// or startup probe failed, and that did stop: the exit code is then the program's own, 0 or
-// 143 for example. One that had to be killed is exit-137-not-oom.
+// restartedByProbe reports a container that exited on SIGTERM, often with code 0 or 143, after its liveness or startup probe failed. One
+// that needed SIGKILL is exit-137-not-oom.
 func restartedByProbe(c *facts.Pod) []report.Finding {
 	var out []report.Finding
 	for _, k := range c.Containers() {
 		end := k.End()
-		if end == nil || end.ExitCode == exits.SIGKILL || end.Reason == facts.ReasonOOMKilled || exits.StartFailed(c, k) {
+		if end == nil || wasKilled(end) || exits.StartFailed(c, k) {
 			continue
 		}
 		if _, failed := exits.HookFailed(c, k); failed {
-			continue // crash-loop-backoff tells it
+			continue // crash-loop-backoff reports it
 		}
 		p, ok := exits.ProbeFailed(c, k, end)
-		if (!ok || !p.InRun) && end.ExitCode == exitSIGTERM && !c.Ended() && c.Object.DeletionTimestamp == nil {
-			out = append(out, toldToStop(c, k, end))
+		inLastRun, inEarlierRun := ok && p.InRun, ok && !p.InRun
+		if !inLastRun && end.ExitCode == exitSIGTERM && !endedOrDeleted(c) {
+			out = append(out, sigtermFinding(c, k, end))
 		}
-		if ok && !p.InRun && failsEachRun(c, k, p) && (end.ExitCode == 0 || ranUntilProbeKill(end, p.Probe)) {
-			out = append(out, stoppedAsBefore(c, k, p))
+		if inEarlierRun && failsEachRun(c, k, p) && fitsProbeStop(end, p.Probe) {
+			out = append(out, repeatedProbeFinding(c, k, p))
 		}
-		if !ok || !p.InRun || crashed(end) {
+		if !inLastRun || crashed(end) {
 			continue
 		}
 		code := fmt.Sprintf("exit code %d", end.ExitCode)
@@ -62,10 +62,14 @@ func restartedByProbe(c *facts.Pod) []report.Finding {
 	return out
 }
 
-// failsEachRun says whether a probe failed often enough for several stops of a container that is restarted again and again, and
+// failsEachRun reports whether a probe failed often enough for several stops of a container that is restarted again and again, and
 // its last run was long enough for one more. The kubelet drops events of a pod that has had many.
 func failsEachRun(c *facts.Pod, k facts.Container, p exits.ProbeFailure) bool {
-	if p.Failed == nil || p.Probe == nil || k.Status.RestartCount < 2 || k.Running() || c.Ended() || c.Object.DeletionTimestamp != nil || exits.DeletedByControlPlane(c) {
+	if p.Failed == nil || p.Probe == nil {
+		return false
+	}
+	crashLooping := k.Status.RestartCount >= 2 && !k.Running()
+	if !crashLooping || endedOrDeleted(c) {
 		return false
 	}
 	end, failures := k.End(), cmp.Or(p.Probe.FailureThreshold, 3)
@@ -73,11 +77,16 @@ func failsEachRun(c *facts.Pod, k facts.Container, p exits.ProbeFailure) bool {
 	return p.Failed.Count >= 2*failures && end.FinishedAt.Sub(end.StartedAt.Time) >= least
 }
 
+// fitsProbeStop reports whether an exit looks like the response to a SIGTERM after a failed probe.
+func fitsProbeStop(end *corev1.ContainerStateTerminated, probe *corev1.Probe) bool {
+	return end.ExitCode == 0 || ranUntilProbeKill(end, probe)
+}
+
 // ranUntilProbeKill reports whether a program that chose its own exit code ran no longer than a probe that always
 // fails allows. Some programs answer SIGTERM with an error code.
 func ranUntilProbeKill(end *corev1.ContainerStateTerminated, probe *corev1.Probe) bool {
 	const shutdown = 5 * time.Second
-	if _, _, exhausted := lastWords(end); exhausted || !ownEnd(end) {
+	if _, _, exhausted := exhaustedInMessage(end); exhausted || !exitedByItself(end) {
 		return false
 	}
 	if _, known := programErrors.Match(end.Message); known {
@@ -88,7 +97,7 @@ func ranUntilProbeKill(end *corev1.ContainerStateTerminated, probe *corev1.Probe
 	return (end.FinishedAt.Sub(end.StartedAt.Time) - shutdown).Seconds() <= float64(seconds)
 }
 
-func stoppedAsBefore(c *facts.Pod, k facts.Container, p exits.ProbeFailure) report.Finding {
+func repeatedProbeFinding(c *facts.Pod, k facts.Container, p exits.ProbeFailure) report.Finding {
 	f := report.NewFinding(report.RestartedByProbe, report.Likely, c.Subject(k.Name),
 		fmt.Sprintf("The %s of container %s failed in earlier runs and most likely stopped the last run too. Not every repeated event is recorded.", p.Name(), k.Name),
 		append(p.Evidence(), c.EndEvidence(k, "consistent with an exit on SIGTERM"))...)
@@ -102,9 +111,9 @@ func stoppedAsBefore(c *facts.Pod, k facts.Container, p exits.ProbeFailure) repo
 // exitSIGTERM is 128 + 15.
 const exitSIGTERM = 143
 
-// toldToStop speaks of a container that SIGTERM ended while its pod lived on, where no event tells of a probe. The kubelet stops a single
-// container for a failed probe, or to start it anew with another image or other resources.
-func toldToStop(c *facts.Pod, k facts.Container, end *corev1.ContainerStateTerminated) report.Finding {
+// sigtermFinding reports a container that exited on SIGTERM while its pod kept running, without a probe event. The kubelet stops a single
+// container for a failed probe, or to restart it with another image or other resources.
+func sigtermFinding(c *facts.Pod, k facts.Container, end *corev1.ContainerStateTerminated) report.Finding {
 	f := report.NewFinding(report.RestartedByProbe, report.Likely, c.Subject(k.Name), fmt.Sprintf(
 		"Container %s exited on SIGTERM at %s (exit code 143) while the pod kept running. The event with the reason has expired. This was not an OOM kill.", k.Name, check.UTC(end.FinishedAt.Time)),
 		c.EndEvidence(k, "143 = 128 + 15 is SIGTERM"))

@@ -18,14 +18,15 @@ var SlowedStart = check.Combiner[*facts.Pod]{Combine: slowedStart}
 
 // KilledByProbe reports whether a finding is about a container that the kubelet restarted for a failed probe.
 func KilledByProbe(f report.Finding) bool {
-	return f.Code == report.RestartedByProbe || f.Code == report.Exit137NotOOM && f.Reason == "ProbeFailed"
+	return f.Code == report.RestartedByProbe || (f.Code == report.Exit137NotOOM && f.Reason == "ProbeFailed")
 }
 
 func slowedStart(c *facts.Pod, findings []report.Finding) []report.Finding {
 	for i := range findings {
 		f := &findings[i]
 		at := slices.IndexFunc(c.Containers(), func(k facts.Container) bool { return k.Name == f.Subject.Container })
-		if at < 0 || !KilledByProbe(*f) && f.Code != report.ProbeFailing {
+		aboutProbe := KilledByProbe(*f) || f.Code == report.ProbeFailing
+		if at < 0 || !aboutProbe {
 			continue
 		}
 		if slices.ContainsFunc(findings, func(t report.Finding) bool {
@@ -33,9 +34,9 @@ func slowedStart(c *facts.Pod, findings []report.Finding) []report.Finding {
 		}) {
 			f.Figures = report.Figures(f.Figures).Without(report.FigureCPU)
 		}
-		short := shortOfCPU(findings, f.Subject)
-		if !stillStarting(c, c.Containers()[at], f, short) && short != nil {
-			slowedByCPU(c, c.Containers()[at], f, short)
+		throttling := throttlingFinding(findings, f.Subject)
+		if !stillStarting(c, c.Containers()[at], f, throttling) && throttling != nil {
+			slowedByCPU(c, c.Containers()[at], f, throttling)
 		}
 		if check.Has(findings, report.NodeCPUBusy) && len(f.Remedies) > 0 {
 			f.Remedies[0].Summary += " The node is busy, so a higher requests.cpu may also help."
@@ -44,35 +45,42 @@ func slowedStart(c *facts.Pod, findings []report.Finding) []report.Finding {
 	return findings
 }
 
-// shortOfCPU is the finding that a container waits for CPU time most of the time, nil if there is none.
-func shortOfCPU(findings []report.Finding, subject report.Subject) *report.Finding {
+// throttlingFinding is the finding that a container waits for CPU time most of the time, nil if there is none.
+func throttlingFinding(findings []report.Finding, subject report.Subject) *report.Finding {
 	for i, f := range findings {
-		throttled := f.Code == report.CPUQuotaThrottled || f.Code == report.CPUQuotaBurstThrottled && f.Reason == check.ReasonSustainedThrottling
-		if f.Subject == subject && f.Severity != report.Info && len(f.Remedies) > 0 && throttled && f.Reason != check.ReasonOccasionalThrottling {
+		actionable := f.Severity != report.Info && len(f.Remedies) > 0
+		if f.Subject == subject && actionable && mostlyThrottled(f) {
 			return &findings[i]
 		}
 	}
 	return nil
 }
 
+func mostlyThrottled(f report.Finding) bool {
+	if f.Code == report.CPUQuotaBurstThrottled {
+		return f.Reason == check.ReasonSustainedThrottling
+	}
+	return f.Code == report.CPUQuotaThrottled && f.Reason != check.ReasonOccasionalThrottling
+}
+
 // stillStarting rewrites the finding if the probe never passed and the container was CPU-bound meanwhile. An idle one waits for
 // something else, or listens elsewhere, and its log says which.
-func stillStarting(c *facts.Pod, k facts.Container, f *report.Finding, short *report.Finding) bool {
+func stillStarting(c *facts.Pod, k facts.Container, f *report.Finding, throttling *report.Finding) bool {
 	if f.Reason == exits.ReadinessProbeFailed {
 		return false
 	}
 	p, starting := exits.FailedStart(c, k, f.Code == report.ProbeFailing)
-	if !starting || p.Slow() && short != nil {
+	if !starting || (p.Slow() && throttling != nil) {
 		return false // more CPU ends the timeouts, whether or not it has started
 	}
 	busy, ok := cputime.BusyOf(c, k)
-	if !ok && short == nil {
+	if !ok && throttling == nil {
 		return false
 	}
 	if !ok {
-		busy = cputime.Busy{Text: "is " + check.HeadlineOf(*short)}
+		busy = cputime.Busy{Text: "is " + check.HeadlineOf(*throttling)}
 	}
-	if limit := k.Resources.Limits.Cpu(); ok && short != nil && !limit.IsZero() {
+	if limit := k.Resources.Limits.Cpu(); ok && throttling != nil && !limit.IsZero() {
 		busy.Text += ", at limits.cpu: " + limit.String()
 	}
 	allowed := facts.StartAllowance(&k.Container)
@@ -95,27 +103,27 @@ func stillStarting(c *facts.Pod, k facts.Container, f *report.Finding, short *re
 	default:
 		f.Headline = "is still starting, and its " + p.Name() + " is about to restart it"
 	}
-	if short != nil {
-		first = append(first, short.Remedies[0])
-		short.Remedies = slices.Concat(first[:1], short.Remedies) // one problem, with one fix
+	if throttling != nil {
+		first = append(first, throttling.Remedies[0])
+		throttling.Remedies = slices.Concat(first[:1], throttling.Remedies) // one problem, with one fix
 	}
 	f.Remedies = append(first, f.Remedies...)
 	return true
 }
 
 // slowedByCPU gives a probe that fails under heavy throttling the fix of the throttling.
-func slowedByCPU(c *facts.Pod, k facts.Container, f, short *report.Finding) {
+func slowedByCPU(c *facts.Pod, k facts.Container, f, throttling *report.Finding) {
 	p, _ := exits.FailedStart(c, k, f.Code == report.ProbeFailing)
 	if !p.MayLackCPU() {
 		return
 	}
 	if f.Code == report.ProbeFailing {
 		if p.Slow() {
-			f.Remedies = append(slices.Clone(short.Remedies[:1]), f.Remedies...)
+			f.Remedies = append(slices.Clone(throttling.Remedies[:1]), f.Remedies...)
 		}
 		return
 	}
 	f.Headline += " while CPU throttled"
-	f.Figures = slices.Insert(report.Figures(f.Figures).Without(report.FigureCPU, report.FigureUptime), 0, report.FigureCPU.Row(check.HeadlineOf(*short)))
-	f.Remedies = append(slices.Clone(short.Remedies[:1]), f.Remedies...)
+	f.Figures = slices.Insert(report.Figures(f.Figures).Without(report.FigureCPU, report.FigureUptime), 0, report.FigureCPU.Row(check.HeadlineOf(*throttling)))
+	f.Remedies = append(slices.Clone(throttling.Remedies[:1]), f.Remedies...)
 }

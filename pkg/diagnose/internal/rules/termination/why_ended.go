@@ -20,14 +20,14 @@ var (
 	imageHints    = signatures.Load("image-hints")
 )
 
-// ofFault are the lines of a log that name an error: what comes after them is often where in the program it came up.
-var ofFault = regexp.MustCompile(`(?i)panic: |\bfatal\b|error: |exception\b|\[emerg\]`)
+// errorLine matches a log line that names an error. A stack trace often follows it.
+var errorLine = regexp.MustCompile(`(?i)panic: |\bfatal\b|error: |exception\b|\[emerg\]`)
 
-// lastLine is the line of a program's last words that tells most: the one with the known trouble, with an error, or the last.
+// lastLine returns the most informative line of a termination message: a known error, any error, or else the last line.
 func lastLine(message string) string {
 	message = strings.TrimSpace(message)
 	at := len(message)
-	if m := ofFault.FindStringIndex(message); m != nil {
+	if m := errorLine.FindStringIndex(message); m != nil {
 		at = m[0]
 	}
 	if whole, ok := programErrors.Match(message); ok {
@@ -45,8 +45,8 @@ func lastLine(message string) string {
 // atProbe stands for the exit code of a container that runs and fails its probe.
 const atProbe = -1
 
-// usually is what ends the program of a known image with that code, "" where none is known.
-func usually(k facts.Container, code int32) string {
+// imageHint returns the usual cause of that exit code for a well-known image, or "".
+func imageHint(k facts.Container, code int32) string {
 	name, _, _ := strings.Cut(k.Image[strings.LastIndexByte(k.Image, '/')+1:], ":")
 	event := fmt.Sprint(code)
 	if code == atProbe {
@@ -56,12 +56,12 @@ func usually(k facts.Container, code int32) string {
 	return m.Fix
 }
 
-// ofArchitecture is a name of one in that of an image, as the field calls it and as Go does.
-var ofArchitecture = regexp.MustCompile(`(?:^|[-_/:.])(amd64|x86[-_]64|arm64v8|arm64|aarch64|arm32v[67]|armv7|armhf)(?:[-_/:.]|$)`)
+// architectureInImageName matches a CPU architecture in an image name, in the spelling of Linux, Docker or Go.
+var architectureInImageName = regexp.MustCompile(`(?:^|[-_/:.])(amd64|x86[-_]64|arm64v8|arm64|aarch64|arm32v[67]|armv7|armhf)(?:[-_/:.]|$)`)
 
-// otherArchitecture is the one that an image's name has, where it is not the node's; else "".
+// otherArchitecture returns the architecture in the image's name if the node cannot run it, or "".
 func otherArchitecture(c *facts.Pod, k facts.Container) string {
-	m := ofArchitecture.FindStringSubmatch(k.Image)
+	m := architectureInImageName.FindStringSubmatch(k.Image)
 	if m == nil || c.Node.Object == nil || c.Node.Object.Status.NodeInfo.Architecture == "" {
 		return ""
 	}
@@ -72,15 +72,16 @@ func otherArchitecture(c *facts.Pod, k facts.Container) string {
 	case strings.Contains(m[1], "64"):
 		arch = "arm64"
 	}
-	if arch == c.Node.Object.Status.NodeInfo.Architecture || arch == "arm" && c.Node.Object.Status.NodeInfo.Architecture == "arm64" { // which runs both, as a rule
+	node := c.Node.Object.Status.NodeInfo.Architecture
+	if arch == node || (arch == "arm" && node == "arm64") { // arm64 usually runs 32-bit programs too
 		return ""
 	}
 	return arch
 }
 
-// afterEnd returns the fix for a program that exited by itself. If its termination message or its image
+// exitAdvice returns the fix for a program that exited by itself. If its termination message or its image
 // names the cause, that becomes the finding's reason and headline.
-func afterEnd(c *facts.Pod, f *report.Finding, k facts.Container, end *corev1.ContainerStateTerminated, otherwise string) string {
+func exitAdvice(c *facts.Pod, f *report.Finding, k facts.Container, end *corev1.ContainerStateTerminated, otherwise string) string {
 	cause, known := diagnosis.Recognize(c.Node, end.Message, programErrors)
 	if arch := otherArchitecture(c, k); !known && arch != "" {
 		known, cause = true, diagnosis.Cause{Reason: "ExecFormatError", ShortFix: "build for the node's CPU",
@@ -92,11 +93,11 @@ func afterEnd(c *facts.Pod, f *report.Finding, k facts.Container, end *corev1.Co
 		f.Cap(report.Likely)
 		return cause.Remedy.Summary
 	}
-	if often := usually(k, end.ExitCode); often != "" {
-		return "Check the log for the cause of the exit. " + often
+	if hint := imageHint(k, end.ExitCode); hint != "" {
+		return "Check the log for the cause of the exit. " + hint
 	}
-	const atOnce = 2 * time.Second
-	if end.StartedAt.IsZero() || end.FinishedAt.Sub(end.StartedAt.Time) > atOnce {
+	const immediately = 2 * time.Second
+	if end.StartedAt.IsZero() || end.FinishedAt.Sub(end.StartedAt.Time) > immediately {
 		return otherwise
 	}
 	if user := runsAs(c, k); user != "" {

@@ -48,7 +48,7 @@ func TestUsualFaults(t *testing.T) {
 		{"grafana/grafana:11", atProbe, ""},
 		{"example.com/web:1", 1, ""},
 	} {
-		if got := usually(facts.Container{Container: corev1.Container{Image: m.image}}, m.code); !strings.Contains(got, m.says) || m.says == "" && got != "" {
+		if got := imageHint(facts.Container{Container: corev1.Container{Image: m.image}}, m.code); !strings.Contains(got, m.says) || m.says == "" && got != "" {
 			t.Errorf("%s: %q", m.image, got)
 		}
 	}

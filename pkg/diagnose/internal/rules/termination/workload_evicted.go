@@ -58,7 +58,7 @@ func workloadEvicted(c *facts.Pod) []report.Finding {
 	return []report.Finding{f}
 }
 
-// earlierEvictions are those of the other pods of the workload, which are known by their names.
+// earlierEvictions returns the evictions of the workload's other pods, matched by name.
 func earlierEvictions(c *facts.Pod) []turnover.Eviction {
 	peers := workload.PeerNames(&c.Object.ObjectMeta)
 	if peers == "" {
@@ -66,7 +66,8 @@ func earlierEvictions(c *facts.Pod) []turnover.Eviction {
 	}
 	evictions := slices.DeleteFunc(turnover.Evictions(c.Snap, c.Object.Namespace, c.At), func(e turnover.Eviction) bool {
 		pod := e.Event.InvolvedObject
-		return pod.Name == c.Object.Name && (pod.UID == c.Object.UID || !e.At.Before(c.Object.CreationTimestamp.Time) && pod.UID == "")
+		sameByTime := pod.UID == "" && !e.At.Before(c.Object.CreationTimestamp.Time)
+		return pod.Name == c.Object.Name && (pod.UID == c.Object.UID || sameByTime)
 	})
 	if len(evictions) == 0 {
 		return nil
