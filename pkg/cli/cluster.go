@@ -31,6 +31,8 @@ type clusterOptions struct {
 	output outputOptions
 	// answerFirst shows what the API says while a debug pod starts. spareTimers starts none that would only delay a consolidation.
 	answerFirst, spareTimers bool
+	// recordedContext is the context from which the bundle of --from was collected.
+	recordedContext string
 }
 
 func (o *clusterOptions) addFlags(cmd *cobra.Command) {
@@ -56,7 +58,7 @@ func (o *clusterOptions) read(ctx context.Context, want collect.Request) (*snaps
 	if want.Access, want.NodePods, err = o.access.complete(o.timeout); err != nil {
 		return nil, nil, nil, err
 	}
-	want.Inspect = !o.access.noInspect
+	want.Inspect, want.Context, want.NodePods.Connection = !o.access.noInspect, o.contextName(), o.repeated()
 	client, err := o.client()
 	if err != nil {
 		return nil, nil, nil, err

@@ -90,6 +90,7 @@ func (o *explainOptions) explainIn(ctx context.Context, s *snapshot.Snapshot, ki
 		reports = append(reports, r)
 	}
 	if len(reports) > 0 {
+		o.cluster.connect(reports)
 		if err := o.write(o.Out, kind, reports, len(names) > 1); err != nil {
 			return err
 		}

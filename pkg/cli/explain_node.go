@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 	"k8s.io/kubectl/pkg/util/templates"
 
+	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/collect"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -107,7 +108,7 @@ func (o *ExplainNodeOptions) Validate(cmd *cobra.Command) error {
 		return err
 	}
 	if len(o.names)+len(o.claims) == 0 && o.from == "" {
-		return usageErrorf(cmd, "specify a node; to compare nodes, run: %s top nodes", commandName)
+		return usageErrorf(cmd, "specify a node; to compare nodes, run: %s", o.cluster.command(change.Plugin("top", "nodes")))
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/collect"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 )
@@ -22,7 +23,7 @@ func (o *sourceOptions) nodeOfClaim(ctx context.Context, name string) (string, e
 	}
 	node, err := lookUp(name)
 	if err == nil && node == "" {
-		err = fmt.Errorf("NodeClaim %q has no node yet (status.nodeName is empty); to see its conditions, run: kubectl describe nodeclaim %s", name, shellWords([]string{name}))
+		err = fmt.Errorf("NodeClaim %q has no node yet (status.nodeName is empty); to see its conditions, run: %s", name, o.cluster.command(change.InspectNamed("", "describe", []string{"nodeclaim", name})))
 	}
 	return node, err
 }

@@ -130,6 +130,7 @@ func (o *planOptions) run(ctx context.Context) (err error) {
 	if line.clear(); err != nil {
 		return err
 	}
+	r.Connect(o.cluster.repeated())
 	if err := o.document(o.Out, r, func(w io.Writer) error { return o.show(w, r) }); err != nil {
 		return err
 	}

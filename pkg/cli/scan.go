@@ -320,6 +320,7 @@ func (o *ScanOptions) Run(ctx context.Context) (err error) {
 	}
 	scan.Keep(&r, o.filter)
 	sortScan(&r, o.sortBy)
+	r.Connect(o.cluster.repeated())
 	if err := o.document(o.Out, r, func(w io.Writer) error {
 		switch o.output {
 		case formatCSV:

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/collect"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose"
 	"github.com/noderes/kubectl-noderes/pkg/render"
@@ -137,6 +138,7 @@ func (o *ExplainPodOptions) runSelection(ctx context.Context) (err error) {
 	if len(reports) == 0 {
 		return errors.Join(errs...)
 	}
+	o.cluster.connect(reports)
 	list := report.NewList(report.PodReport, reports)
 	list.Selection = &report.Selection{
 		Of: found.Of, Pods: len(pods), Explained: len(reports),
@@ -210,7 +212,7 @@ func (o *ExplainPodOptions) restCommand(sel workload.Selection, pods int) string
 		words = append(words, "-A")
 	}
 	if o.from != "" {
-		words = append(words, "--from", o.from)
+		return change.Plugin(words...).Flags("--from", o.from).String()
 	}
-	return commandName + " " + shellWords(words)
+	return o.cluster.command(change.Plugin(words...))
 }

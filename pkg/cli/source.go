@@ -162,6 +162,9 @@ func (o *sourceOptions) open() (s *snapshot.Snapshot, err error) {
 			err = fmt.Errorf("--from=-: %w", err)
 		}
 	}
+	if err == nil && o.cluster != nil {
+		o.cluster.recordedContext = s.Manifest().Context
+	}
 	if o.opened = s; err == nil && o.sound && !isDemo {
 		noteRead(o.errOut(), s, read, o.at)
 		warnUnreadable(o.errOut(), s)

@@ -15,6 +15,7 @@ import (
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 	"k8s.io/kubectl/pkg/util/templates"
 
+	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/collect"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/top"
 	"github.com/noderes/kubectl-noderes/pkg/render"
@@ -184,7 +185,7 @@ func (o *topOptions) errNoUsage(q topQuery) error {
 	if q.of.Namespace != "" {
 		scope = []string{"-n", q.of.Namespace}
 	}
-	return errors.Join(append(errs, fmt.Errorf("to find problems by their status, run: %s scan %s", commandName, shellWords(scope)))...)
+	return errors.Join(append(errs, fmt.Errorf("to find problems by their status, run: %s", o.cluster.command(change.Plugin("scan").Flags(scope...))))...)
 }
 
 func isRunning(t report.Top) bool {

@@ -86,7 +86,7 @@ func (o *topOptions) live(ctx context.Context, q topQuery) error {
 	line := newProgressLine(o.ErrOut)
 	defer line.clear()
 	q.want.NodePods.Warn = func(text string) { line.above("warning: " + render.Escape(text)) }
-	q.want.NodePods.Making = o.cluster.making(line)
+	q.want.NodePods.Making, q.want.NodePods.Connection = o.cluster.making(line), o.cluster.repeated()
 	q.want.MostNodes, q.want.Tool = o.watch.maxNodes, "kubectl-noderes "+versionInfo().Version
 	// A large cluster has tens of thousands of rows, and what they are made from is
 	// soon garbage.

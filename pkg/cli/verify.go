@@ -11,6 +11,7 @@ import (
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 	"k8s.io/kubectl/pkg/util/templates"
 
+	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/collect"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -133,7 +134,7 @@ func (o *verifyOptions) subject(cmd *cobra.Command, args []string) (workload.Ref
 	case len(refs) > 0:
 		return refs[0], nil
 	case typed && isType(resource) && resourceKind(resource) != kindPod:
-		return workload.Ref{}, fmt.Errorf("cannot verify %q: only pods and workloads are watched; to see whether its problem remains, run: %s explain %s", args[0], commandName, shellWords(args))
+		return workload.Ref{}, fmt.Errorf("cannot verify %q: only pods and workloads are watched; to see whether its problem remains, run: %s", args[0], o.cluster.command(change.Plugin("explain").Flags(args...)))
 	case isType(args[0]):
 		return workload.Ref{}, usageErrorf(cmd, "cannot verify %q: specify TYPE/NAME of a pod, deploy, sts, ds, rs, job or cronjob", args[0])
 	}
@@ -175,6 +176,7 @@ func (o *verifyOptions) Run(ctx context.Context) (err error) {
 	}
 	o.data, o.live = s, o.from == ""
 	o.asked = []string{"verify", o.watch.Of.Argument(), "-n", r.Metadata.Namespace}
+	r.Connect(o.cluster.repeated())
 	if err := o.write(o.Out, r.Kind, []report.Report{r}, false); err != nil {
 		return err
 	}

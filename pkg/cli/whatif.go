@@ -188,6 +188,7 @@ func (o *WhatIfOptions) Run(ctx context.Context) (err error) {
 		}
 		reports = append(reports, r)
 	}
+	o.cluster.connect(reports)
 	if err := o.write(o.Out, report.WhatIfReport, reports, len(pods) > 1); err != nil {
 		return err
 	}

@@ -24,8 +24,10 @@ import (
 // Request is what is asked for: nodes with their pods, and pods with the nodes
 // they are on.
 type Request struct {
-	Pods  []types.NamespacedName
-	Nodes []string
+	// Context is the name of the kubeconfig context, for the bundle to record.
+	Context string
+	Pods    []types.NamespacedName
+	Nodes   []string
 	// Select asks for the pods of a selection too, as many as its Most from their
 	// nodes.
 	Select *workload.Selection
@@ -245,7 +247,7 @@ func Collect(ctx context.Context, client *Client, want Request) (*snapshot.Snaps
 	if at.IsZero() {
 		at = want.Now.UTC()
 	}
-	s, err := c.builder.Build(snapshot.Manifest{CapturedAt: at, Tool: want.Tool, Server: c.server})
+	s, err := c.builder.Build(snapshot.Manifest{CapturedAt: at, Tool: want.Tool, Server: c.server, Context: want.Context})
 	return s, c.failed, err
 }
 

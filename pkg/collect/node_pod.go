@@ -15,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/collect/nodepod"
 	"github.com/noderes/kubectl-noderes/pkg/collect/reader"
 )
@@ -34,6 +35,8 @@ type NodePods struct {
 	nodepod.Options
 	// Via reads in pods that are there instead, so that none is made.
 	Via nodepod.Via
+	// Connection is for the commands in warnings.
+	Connection change.Connection
 	// Sample is the time between two samples, 0 for one sample. AsNeeded takes one where
 	// the kubelet's own counters stand in for the first.
 	Sample   time.Duration

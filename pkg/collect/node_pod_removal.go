@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/ptr"
 
+	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/collect/nodepod"
 )
 
@@ -105,11 +106,11 @@ func (p *nodePods) warn(pod *corev1.Pod, err error) {
 	if p.Warn == nil {
 		return
 	}
-	command := "kubectl noderes cleanup"
+	cleanup := change.Plugin("cleanup")
 	if pod.Namespace != nodepod.DefaultNamespace {
-		command += " --node-pod-namespace " + pod.Namespace
+		cleanup = cleanup.Flags("--node-pod-namespace", pod.Namespace)
 	}
 	_, why := reasonOf(err, removalRights)
 	p.Warn(fmt.Sprintf("pod %s in namespace %s may still exist, because it could not be deleted (%s); it exits by itself within %d s of its start; %s deletes it",
-		pod.Name, pod.Namespace, why, ptr.Deref(pod.Spec.ActiveDeadlineSeconds, int64(nodepod.MaxLife/time.Second)), command))
+		pod.Name, pod.Namespace, why, ptr.Deref(pod.Spec.ActiveDeadlineSeconds, int64(nodepod.MaxLife/time.Second)), p.Connection.Apply(cleanup.String())))
 }

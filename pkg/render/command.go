@@ -1,9 +1,9 @@
 package render
 
 import (
-	"strings"
-
 	"github.com/charmbracelet/lipgloss"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
 )
 
 // commandLines breaks a command between its words, as a shell reads them, so that it
@@ -11,9 +11,8 @@ import (
 // Width 0 breaks nothing.
 func commandLines(command string, width int) []string {
 	var lines []string
-	for _, part := range strings.Split(command, "\n") {
+	for _, words := range change.Words(command) {
 		line := ""
-		words := shellWords(part)
 		for i, word := range words {
 			more := 0 // cells of " \\", which the last line does without
 			if i < len(words)-1 {
@@ -34,34 +33,6 @@ func commandLines(command string, width int) []string {
 		}
 	}
 	return lines
-}
-
-// shellWords splits at blanks outside of quotes, and keeps the quotes.
-func shellWords(text string) []string {
-	var words []string
-	var word strings.Builder
-	var quote rune
-	for _, r := range text {
-		switch {
-		case quote != 0:
-			if r == quote {
-				quote = 0
-			}
-		case r == '\'' || r == '"':
-			quote = r
-		case r == ' ':
-			if word.Len() > 0 {
-				words = append(words, word.String())
-				word.Reset()
-			}
-			continue
-		}
-		word.WriteRune(r)
-	}
-	if word.Len() > 0 {
-		words = append(words, word.String())
-	}
-	return words
 }
 
 // commandWidth is the width at which commands are broken, 0 for none.

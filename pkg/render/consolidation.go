@@ -39,7 +39,7 @@ func headlineHasOnlyCause(r report.Report) bool {
 }
 
 func (p *page) nextPlan(r report.Report) {
-	p.labelled(2, "Next", labelCells, p.palette.plain, change.Plugin("plan", r.Metadata.Name).String())
+	p.labelled(2, "Next", labelCells, p.palette.plain, r.Connection.Apply(change.Plugin("plan", r.Metadata.Name).String()))
 }
 
 // consolidation are the tables of a NodePool's causes and nodes, or the row of one node.

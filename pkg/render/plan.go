@@ -71,7 +71,7 @@ func planTables(r report.Report, s Style, room planRoom) *page {
 		}
 	}
 	p.prose(0, p.palette.strong, planHeadline(plan))
-	for _, line := range planOutlook(plan) {
+	for _, line := range planOutlook(r) {
 		p.prose(0, p.palette.plain, line)
 	}
 	if len(plan.Pools) > 1 && room.pools {
@@ -135,7 +135,7 @@ func (v View) Plan() PlanText {
 		t.title, t.keys = title, 1
 		return exported([]table{t})
 	}
-	out := PlanText{Headline: planHeadline(plan), Later: planOutlook(plan), Result: planResult(v.r, true), Warnings: planWarnings(v.r, planAll.warnings),
+	out := PlanText{Headline: planHeadline(plan), Later: planOutlook(v.r), Result: planResult(v.r, true), Warnings: planWarnings(v.r, planAll.warnings),
 		Usage: planUsage(plan.Requests, true), Idle: titled("Used and requested", planIdle(plan, planAll.workloads, true)),
 		Steps: titled("Steps", planSteps(plan, math.MaxInt, planAll.changes)), Pools: titled("Pools", planPools(plan)), Kept: titled("Nodes that stay", planKept(plan))}
 	for _, step := range plan.Steps {
@@ -179,11 +179,12 @@ func planHeadline(plan *report.Plan) string {
 }
 
 // planOutlook is what happens without a change, as far as the headline does not say it.
-func planOutlook(plan *report.Plan) (lines []string) {
+func planOutlook(r report.Report) (lines []string) {
+	plan := r.Plan
 	if plan.Saves != nil && len(plan.Steps) > 0 {
 		lines = append(lines, "Now: "+planForecast(plan))
 	}
-	return slices.Concat(lines, planTurnover(plan), planLater(plan))
+	return slices.Concat(lines, planTurnover(plan, r.Connection), planLater(plan))
 }
 
 func planForecast(plan *report.Plan) string {

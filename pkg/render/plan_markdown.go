@@ -19,7 +19,7 @@ func PlanMarkdown(w io.Writer, r report.Report) error {
 	}
 	plan := r.Plan
 	b.WriteString("**" + markdownText(planHeadline(plan)) + "**\n")
-	paragraphs("", planOutlook(plan))
+	paragraphs("", planOutlook(r))
 	planTable(&b, planPools(plan))
 	planTable(&b, planSteps(plan, math.MaxInt, planAll.changes))
 	paragraphs("", planUsage(plan.Requests, true))

@@ -3,11 +3,12 @@ package render
 import (
 	"fmt"
 
+	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
 // planTurnover says which pools the plan leaves alone.
-func planTurnover(plan *report.Plan) []string {
+func planTurnover(plan *report.Plan, c change.Connection) []string {
 	if len(plan.Turnover) == 0 {
 		return nil
 	}
@@ -19,5 +20,5 @@ func planTurnover(plan *report.Plan) []string {
 	if plan.Applied != nil {
 		withheld = "The forecast does not include it."
 	}
-	return []string{fmt.Sprintf("High turnover in NodePool %s. %s For the fix, run: kubectl noderes explain nodepool %s", planSome(pools), withheld, plan.Turnover[0].NodePool)}
+	return []string{fmt.Sprintf("High turnover in NodePool %s. %s For the fix, run: %s", planSome(pools), withheld, c.Apply(change.Plugin("explain", "nodepool", plan.Turnover[0].NodePool).String()))}
 }

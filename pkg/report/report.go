@@ -58,6 +58,8 @@ type Report struct {
 	PriceFile string `json:"priceFile,omitempty"`
 	// Verification is set in a [VerifyReport].
 	Verification *Verification `json:"verification,omitempty"`
+	// Connection is for the commands that a renderer adds, see [Report.Connect].
+	Connection change.Connection `json:"-"`
 }
 
 // LeadIndex is the index of the finding that the answer is made from.

@@ -17,9 +17,10 @@ const (
 // Manifest is bundle.json.
 type Manifest struct {
 	FormatVersion int       `json:"formatVersion"`
-	CapturedAt    time.Time `json:"capturedAt"` // zero: not said
-	Tool          string    `json:"tool"`       // what wrote the bundle
-	Server        string    `json:"server"`     // the API server's version, such as "v1.37.2"
+	CapturedAt    time.Time `json:"capturedAt"`        // zero: not said
+	Tool          string    `json:"tool"`              // what wrote the bundle
+	Server        string    `json:"server"`            // the API server's version, such as "v1.37.2"
+	Context       string    `json:"context,omitempty"` // the kubeconfig context that was read
 }
 
 // parseManifest reads bundle.json. The version comes first: another format may

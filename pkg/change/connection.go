@@ -1,0 +1,124 @@
+package change
+
+import (
+	"slices"
+	"strings"
+)
+
+// Connection is how a run selected its cluster and its user. Printed commands repeat it, so that they reach the same cluster.
+type Connection struct {
+	// Flags are kubectl's connection flags that hold no secret.
+	Flags []Flag
+	// Secrets names the flags that were given but are never printed, such as "token".
+	Secrets []string
+}
+
+// Flag is one of kubectl's connection flags, named without dashes.
+type Flag struct{ Name, Value string }
+
+// helmFlags are Helm's names for kubectl's flags. Helm has no equivalent of the others.
+var helmFlags = map[string]string{
+	"kubeconfig": "kubeconfig", "context": "kube-context", "server": "kube-apiserver", "as": "kube-as-user", "as-group": "kube-as-group",
+	"token": "kube-token", "certificate-authority": "kube-ca-file", "tls-server-name": "kube-tls-server-name",
+	"insecure-skip-tls-verify": "kube-insecure-skip-tls-verify",
+}
+
+// flagName is a program's name for a flag of kubectl, or "" if it has none.
+func flagName(program, name string) string {
+	if program == "helm" {
+		return helmFlags[name]
+	}
+	return name
+}
+
+func usesKubeconfig(program string) bool {
+	return program == "kubectl" || program == "helm" || program == "flux"
+}
+
+// Apply adds the flags to each command of a script from [Steps.String] that talks to the API server. Applying it twice changes nothing.
+func (c Connection) Apply(script string) string {
+	if len(c.Flags) == 0 || script == "" {
+		return script
+	}
+	var lines []string
+	for _, words := range Words(script) {
+		lines = append(lines, strings.Join(c.addTo(words), " "))
+	}
+	return strings.Join(lines, "\n")
+}
+
+func (c Connection) addTo(words []string) []string {
+	if len(words) < 2 || !usesKubeconfig(words[0]) {
+		return words
+	}
+	var flags []string
+	for _, f := range c.Flags {
+		switch name := flagName(words[0], f.Name); {
+		case name == "":
+		case f.Name == "insecure-skip-tls-verify", strings.HasPrefix(f.Value, "-"): // a separate word would not be read as the value
+			flags = append(flags, Quote("--"+name+"="+f.Value))
+		default:
+			flags = append(flags, "--"+name, Quote(f.Value))
+		}
+	}
+	at := 1
+	if words[0] != "kubectl" || words[1] == "noderes" { // kubectl accepts no flag before a plugin's name
+		at = slices.IndexFunc(words, func(word string) bool { return slices.Contains([]string{"-n", "--", "|", ">"}, word) })
+	}
+	if at < 0 {
+		at = len(words)
+	}
+	for i := range words {
+		if slices.Equal(words[i:min(i+len(flags), len(words))], flags) {
+			return words
+		}
+	}
+	return slices.Insert(words, at, flags...)
+}
+
+// Caveats are sentences on what the commands of a script still lack after [Connection.Apply].
+func (c Connection) Caveats(script string) (caveats []string) {
+	for _, words := range Words(script) {
+		if len(words) == 0 || !usesKubeconfig(words[0]) {
+			continue
+		}
+		program := words[0]
+		for _, secret := range c.Secrets {
+			caveats = appendNew(caveats, "Add --"+flagName(program, secret)+" to each "+program+" command: this run used it, and secrets are not printed.")
+		}
+		for _, f := range c.Flags {
+			if flagName(program, f.Name) == "" {
+				caveats = appendNew(caveats, "Helm has no --"+f.Name+". Run it only with a context that has the same cluster and user.")
+			}
+		}
+	}
+	return caveats
+}
+
+// Words splits a script into the words of each line, as a shell does, and keeps their quotes. A line break inside quotes ends no line.
+func Words(script string) [][]string {
+	lines := [][]string{nil}
+	start, quote := 0, byte(0)
+	endWord := func(end int) {
+		if last := len(lines) - 1; end > start {
+			lines[last] = append(lines[last], script[start:end])
+		}
+		start = end + 1
+	}
+	for i := range len(script) {
+		switch b := script[i]; {
+		case b == quote:
+			quote = 0
+		case quote != 0:
+		case b == '\'', b == '"':
+			quote = b
+		case b == ' ':
+			endWord(i)
+		case b == '\n':
+			endWord(i)
+			lines = append(lines, nil)
+		}
+	}
+	endWord(len(script))
+	return lines
+}

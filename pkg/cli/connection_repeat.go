@@ -1,0 +1,95 @@
+package cli
+
+import (
+	"cmp"
+	"net/url"
+	"strings"
+	"unicode"
+
+	"k8s.io/utils/ptr"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// repeated are the connection flags that printed commands repeat. If none selects a cluster, that is the context of the bundle.
+func (o *clusterOptions) repeated() (c change.Connection) {
+	f := o.flags()
+	add := func(name string, values ...string) {
+		for _, value := range values {
+			if value != "" {
+				c.Flags = append(c.Flags, change.Flag{Name: name, Value: value})
+			}
+		}
+	}
+	text := func(flag *string) string { return ptr.Deref(flag, "") }
+	context := text(f.Context)
+	if !o.overridesCluster() && isContextName(o.recordedContext) {
+		context = cmp.Or(context, o.recordedContext)
+	}
+	add("kubeconfig", text(f.KubeConfig))
+	add("context", context)
+	add("cluster", text(f.ClusterName))
+	add("server", withoutUserinfo(text(f.APIServer)))
+	add("user", text(f.AuthInfoName))
+	add("as", text(f.Impersonate))
+	add("as-uid", text(f.ImpersonateUID))
+	add("as-group", ptr.Deref(f.ImpersonateGroup, nil)...)
+	add("as-user-extra", ptr.Deref(f.ImpersonateUserExtra, nil)...)
+	add("certificate-authority", text(f.CAFile))
+	add("client-certificate", text(f.CertFile))
+	add("client-key", text(f.KeyFile))
+	add("tls-server-name", text(f.TLSServerName))
+	if ptr.Deref(f.Insecure, false) {
+		add("insecure-skip-tls-verify", "true")
+	}
+	if text(f.BearerToken) != "" {
+		c.Secrets = append(c.Secrets, "token")
+	}
+	return c
+}
+
+// command is a hint as text, for the cluster of this run.
+func (o *clusterOptions) command(steps change.Steps) string {
+	return o.repeated().Apply(steps.String())
+}
+
+// connect makes the commands of reports name the cluster of this run.
+func (o *clusterOptions) connect(reports []report.Report) {
+	c := o.repeated()
+	for i := range reports {
+		reports[i].Connect(c)
+	}
+}
+
+// overridesCluster reports whether a flag replaces the cluster of the context.
+func (o *clusterOptions) overridesCluster() bool {
+	return ptr.Deref(o.flags().APIServer, "") != "" || ptr.Deref(o.flags().ClusterName, "") != ""
+}
+
+// contextName is the context for a bundle to record, or "" if none identifies the cluster.
+func (o *clusterOptions) contextName() string {
+	raw, err := o.config().RawConfig()
+	if err != nil || o.overridesCluster() {
+		return ""
+	}
+	return cmp.Or(ptr.Deref(o.flags().Context, ""), raw.CurrentContext)
+}
+
+// isContextName rejects what an untrusted bundle could use to disguise a command.
+func isContextName(name string) bool {
+	const maxLength = 253
+	return len(name) <= maxLength && !strings.ContainsFunc(name, func(r rune) bool { return !unicode.IsPrint(r) })
+}
+
+// withoutUserinfo removes the user and password from a server's address, which may lack a scheme.
+func withoutUserinfo(server string) string {
+	if !strings.Contains(server, "@") {
+		return server
+	}
+	if u, err := url.Parse(server); err == nil && u.Host != "" {
+		u.User = nil
+		return u.String()
+	}
+	return server[strings.LastIndexByte(server, '@')+1:]
+}

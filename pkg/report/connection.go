@@ -1,0 +1,94 @@
+package report
+
+import "github.com/noderes/kubectl-noderes/pkg/change"
+
+// Connect makes every command of the report name the cluster that was read, and warns where a command still lacks a flag.
+func (r *Report) Connect(c change.Connection) {
+	if len(c.Flags)+len(c.Secrets) == 0 {
+		return
+	}
+	r.Connection = c
+	r.eachCommand(func(command *string) { *command = c.Apply(*command) })
+	warned := func(cautions Cautions, script string) Cautions {
+		for _, text := range c.Caveats(script) {
+			cautions = cautions.Warn(CautionPrecondition, text)
+		}
+		return cautions
+	}
+	for _, a := range r.answers() {
+		if f := a.Fix; f != nil {
+			f.Cautions = warned(f.Cautions, f.Command+"\n"+f.Verify)
+			f.Caution = f.Cautions.String()
+		}
+	}
+	for _, m := range r.remedies() {
+		m.Cautions = warned(m.Cautions, m.Command+"\n"+m.Verify)
+		m.Caution = m.Cautions.String()
+	}
+	for _, step := range r.planSteps() {
+		step.Warnings = warned(step.Warnings, step.Command)
+		step.Cautions = step.Warnings.Texts()
+	}
+}
+
+// eachCommand visits every field that holds commands. Parts of a report can be shared, so it may visit one twice.
+func (r *Report) eachCommand(visit func(command *string)) {
+	undo := func(u *Undo) {
+		if u != nil {
+			visit(&u.Command)
+		}
+	}
+	for _, a := range r.answers() {
+		if f := a.Fix; f != nil {
+			visit(&f.Command)
+			visit(&f.Verify)
+			undo(f.Undo)
+		}
+	}
+	for _, m := range r.remedies() {
+		visit(&m.Command)
+		visit(&m.Verify)
+		undo(m.Undo)
+	}
+	for _, step := range r.planSteps() {
+		visit(&step.Command)
+		undo(step.Undo)
+	}
+	if r.Verification != nil {
+		undo(r.Verification.Undo)
+	}
+}
+
+func (r *Report) answers() (all []*Answer) {
+	if r.Answer != nil {
+		all = append(all, r.Answer)
+	}
+	if r.Scan == nil {
+		return all
+	}
+	for _, row := range r.Scan.Rows {
+		if row.Answer != nil {
+			all = append(all, row.Answer)
+		}
+	}
+	return all
+}
+
+func (r *Report) remedies() (all []*Remedy) {
+	for _, f := range r.Findings {
+		for i := range f.Remedies {
+			all = append(all, &f.Remedies[i])
+		}
+	}
+	return all
+}
+
+func (r *Report) planSteps() (all []*PlanStep) {
+	if r.Plan == nil {
+		return nil
+	}
+	for i := range r.Plan.Steps {
+		all = append(all, &r.Plan.Steps[i])
+	}
+	return all
+}
