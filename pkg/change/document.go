@@ -79,11 +79,16 @@ func (s Steps) PatchText() string {
 // only one, and otherwise those below the pod template or the object. It is empty without such an edit.
 func (s Steps) Snippet() (text string) {
 	for _, step := range s {
-		if step.InSource && len(step.Edits) > 0 {
-			text += step.Edits[0].snippet(len(s) > 1)
-		}
+		text += s.snippetOf(step)
 	}
 	return text
+}
+
+func (s Steps) snippetOf(step Step) string {
+	if !step.InSource || len(step.Edits) == 0 {
+		return ""
+	}
+	return step.Edits[0].snippet(len(s) > 1)
 }
 
 // snippet names the workload of a template if the fix has other steps too.

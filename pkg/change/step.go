@@ -27,6 +27,9 @@ type Step struct {
 	Edits []Edit
 	// InSource: the edits are made in the chart, manifest or custom resource that their object comes from.
 	InSource bool
+	// Instruction, Place and Sets describe a step without a command: what to do, where, and the setting that it changes.
+	Instruction, Place string
+	Sets               *FieldChange
 
 	// Undo, Final and Transient describe a step whose undo does not follow from its edits. Undo reverts it, Final is a sentence on what cannot
 	// be reverted, and a Transient step changes no setting.
@@ -131,10 +134,16 @@ func (s Steps) withLast(update func(*Step)) Steps {
 
 // Manual keeps the edits and drops the commands, for an object that another tool would overwrite.
 func (s Steps) Manual() Steps {
-	if edits := s.Edits(); len(edits) > 0 {
-		return Steps{{Effect: s.Effect(), Edits: edits}}
+	var out Steps
+	for _, step := range s {
+		if step.Instruction != "" && len(step.Edits) == 0 {
+			out = append(out, step)
+		}
 	}
-	return nil
+	if edits := s.Edits(); len(edits) > 0 {
+		out = append(out, Step{Effect: s.Effect(), Edits: edits})
+	}
+	return out
 }
 
 // InSource is [Steps.Manual] for edits that belong in the source of their object, see [Steps.Snippet].
@@ -175,7 +184,8 @@ func (s Steps) Runs(argv ...string) bool {
 // Equal reports whether both run the same commands and make the same edits.
 func (s Steps) Equal(other Steps) bool {
 	return slices.EqualFunc(s, other, func(a, b Step) bool {
-		return a.Output == b.Output && slices.EqualFunc(a.Pipeline, b.Pipeline, slices.Equal) && slices.EqualFunc(a.Edits, b.Edits, sameEdit)
+		sameText := a.Output == b.Output && a.Instruction == b.Instruction
+		return sameText && slices.EqualFunc(a.Pipeline, b.Pipeline, slices.Equal) && slices.EqualFunc(a.Edits, b.Edits, sameEdit)
 	})
 }
 

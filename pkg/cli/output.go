@@ -217,6 +217,7 @@ func (o *outputOptions) style(w io.Writer) render.Style {
 	return render.Style{
 		Color:   o.color == colorAlways || o.color == colorAuto && printers.AllowsColorOutput(w),
 		Width:   terminalWidth(w),
+		Height:  int(terminalSize(w).Height),
 		Unicode: unicodeLocale(os.Getenv),
 
 		UnbrokenCommands: runtime.GOOS == "windows",
@@ -248,16 +249,18 @@ func severityNames() []string {
 }
 
 // terminalWidth is in columns, 0 where w is no terminal.
-func terminalWidth(w io.Writer) int {
+func terminalWidth(w io.Writer) int { return int(terminalSize(w).Width) }
+
+func terminalSize(w io.Writer) term.Winsize {
 	fd, isTerminal := term.GetFdInfo(w)
 	if !isTerminal {
-		return 0
+		return term.Winsize{}
 	}
 	size, err := term.GetWinsize(fd)
 	if err != nil {
-		return 0
+		return term.Winsize{}
 	}
-	return int(size.Width)
+	return *size
 }
 
 // unicodeLocale says whether the locale's character set is UTF-8. The first

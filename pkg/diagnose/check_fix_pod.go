@@ -23,7 +23,10 @@ func checkPodFixes(pod *facts.Pod, findings []report.Finding) {
 		}
 		var remedies []report.Remedy
 		for _, r := range f.Remedies {
-			remedies = append(remedies, fix.CheckChange(r, replayKubelet)...)
+			for _, checked := range fix.CheckChange(r, replayKubelet) {
+				checked.Alternative, checked.Guessed = r.Alternative, r.Guessed
+				remedies = append(remedies, checked)
+			}
 		}
 		findings[i].Remedies = remedies
 	}

@@ -45,6 +45,9 @@ func settleFixes(s *snapshot.Snapshot, findings []report.Finding) {
 			}
 			r.Undo, r.Cautions = fix.NewUndoer(before).Undo(r.Steps, r.Cautions)
 			r.Undo = fix.UndoSettings(r.Undo, r.Settings)
+			if r.Changes == nil {
+				r.Changes = fix.Changes(before, findings[i].Subject, r)
+			}
 			remedies[j] = check.Spelled(r)
 		}
 		findings[i].Remedies = remedies

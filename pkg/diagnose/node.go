@@ -7,6 +7,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
@@ -123,6 +124,8 @@ func describeNode(n *facts.Node, findings []report.Finding, lead int, d *check.D
 	d.Gaps = n.Gaps.List()
 	if n.Snap.Unnamed() {
 		d.About = "unnamed node"
+	} else {
+		d.Again = change.ExplainNode(n.Name)
 	}
 	_, up, known := n.Ready()
 	switch scaleDown := d.Code.Group() == report.GroupShrinking; {

@@ -7,6 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
@@ -122,6 +123,9 @@ func describePod(c *facts.Pod, findings []report.Finding, d *check.Draft) {
 	}
 	coverage.DescribeUnchecked(c, findings, d)
 	describeVersion(c.Node, d)
+	if !c.Snap.Unnamed() {
+		d.Again = change.ExplainPod(c.Object.Namespace, c.Object.Name)
+	}
 	if c.Snap.Unnamed() && len(c.Object.Spec.Containers) == 1 && c.Object.Name == snapshot.UnnamedPod {
 		d.About = "container " + c.Object.Spec.Containers[0].Name
 	}

@@ -13,13 +13,12 @@ import (
 )
 
 const (
-	answerWidth    = 80 // if the output is not a terminal
-	maxCauses      = 3  // that are shown; the others are counted
-	barCells       = 20 // of a bar on a screen of answerWidth, less on a narrow one
-	labelCells     = 10
-	minTextCells   = 16 // cells that a text beside a picture needs
-	screenLines    = 24 // of one with further causes
-	maxAnswerLines = 15 // of an answer with one cause on a screen of answerWidth
+	answerWidth  = 80 // if the output is not a terminal
+	maxCauses    = 3  // that are shown; the others are counted
+	barCells     = 20 // of a bar on a screen of answerWidth, less on a narrow one
+	labelCells   = 10
+	minTextCells = 16 // cells that a text beside a picture needs
+	screenLines  = 24 // if the terminal's height is less, or not known
 )
 
 // Answer writes each report on one screen: the lead cause with its figures and fix, the headlines of two more causes, notes, and missing
@@ -48,72 +47,40 @@ func (p *page) answer(r report.Report, others ...report.Metadata) {
 		p.prose(0, p.palette.strong, kindNoun(r)+" "+qualified(r.Metadata.Namespace, r.Metadata.Name)+": nothing is known")
 		return
 	}
-	text := p.fitted(*r.Answer, r, others)
-	if fix := r.Answer.Fix; hasYAML(fix) && p.style.Width >= answerWidth && p.rows(text) > screenLines {
-		a, short := *r.Answer, *fix
-		short.YAML, short.Summary = "", fix.Summary+" For the YAML, add -o patch."
-		a.Fix = &short
-		text = p.fitted(a, r, others)
-	}
-	p.out.WriteString(text)
+	p.out.WriteString(p.fitted(r, others))
 }
 
-func hasYAML(fix *report.Fix) bool { return fix != nil && fix.YAML != "" }
-
-// lineBudget is how many lines an answer should take at most.
-func lineBudget(a report.Answer, r report.Report) int {
-	hasTable := r.Pool != nil || r.Verification != nil
-	if a.More > 0 || hasTable || hasYAML(a.Fix) {
-		return screenLines
-	}
-	lines := maxAnswerLines
-	if a.Fix == nil {
-		return lines
-	}
-	if a.Fix.Cautions.Has(report.CautionRollout, report.CautionNoUndo) { // so common that it displaces no figure
-		lines += 2
-	}
-	if a.Fix.Verify != "" {
-		lines++
-	}
-	return min(lines, screenLines)
+// layout is how much of an answer's optional parts is shown.
+type layout struct {
+	causes int
+	// context is the note with background findings, and poolMaps are a NodePool's calendars and table of causes.
+	context, poolMaps, poolCauses bool
+	// terse cuts each missing source to one line.
+	terse bool
 }
 
-// fitted is an answer without the rows that make it too long for a screen.
-func (p *page) fitted(a report.Answer, r report.Report, others []report.Metadata) string {
-	for causes := maxCauses; ; {
+// layouts go from the whole answer to the shortest. None drops what the fix rests on: figures, changes, steps, warnings and Verify.
+var layouts = []layout{
+	{causes: maxCauses, context: true, poolMaps: true, poolCauses: true},
+	{causes: maxCauses, poolMaps: true, poolCauses: true},
+	{causes: 2, poolMaps: true, poolCauses: true},
+	{causes: 1, poolMaps: true, poolCauses: true},
+	{causes: 1, poolCauses: true},
+	{causes: 1, poolCauses: true, terse: true},
+	{causes: 1, terse: true},
+}
+
+// fitted is the answer in the first layout that fits the screen. If none does, the screen scrolls.
+func (p *page) fitted(r report.Report, others []report.Metadata) (text string) {
+	height := max(p.style.Height, screenLines)
+	for _, l := range layouts {
 		q := page{style: p.style, palette: p.palette}
-		q.answerWith(a, r, others, causes)
-		text := q.out.String()
-		overflows := p.rows(text) > screenLines
-		withinBudget := strings.Count(text, "\n") <= lineBudget(a, r) && !overflows
-		fits := p.style.Width < answerWidth || withinBudget
-		drop := leastImportant(a.Figures, overflows)
-		// Rows are dropped in this order. The cause, the fix and its warning never are.
-		switch {
-		case fits:
-		case overflows && a.Fix != nil && a.Fix.Verify != "":
-			fix := *a.Fix
-			fix.Verify, a.Fix = "", &fix
-			continue
-		case a.More > 0 && causes > 1:
-			causes--
-			continue
-		case drop >= 0 && (len(a.Figures) > minFigures || overflows):
-			a.Figures = slices.Delete(slices.Clone(a.Figures), drop, drop+1)
-			continue
-		case (r.Pool != nil || overflows) && slices.ContainsFunc(a.Figures, isStrip): // all of them, because half a map misleads
-			a.Figures = slices.DeleteFunc(slices.Clone(a.Figures), isStrip)
-			continue
-		case r.Pool != nil && len(r.Pool.Causes) > 0:
-			pool := *r.Pool
-			pool.Causes, r.Pool = nil, &pool
-			continue
-		default:
-			text = withoutBlankLines(text, p.rows(text)-screenLines)
+		q.answerWith(r, others, l)
+		if text = q.out.String(); p.style.Width < answerWidth || p.rows(text) <= height {
+			return text
 		}
-		return text
 	}
+	return withoutBlankLines(text, p.rows(text)-height)
 }
 
 // withoutBlankLines removes the last n blank lines. If there are fewer, the text cannot fit anyway and keeps them all.
@@ -138,63 +105,35 @@ func (p *page) rows(text string) (rows int) {
 	return rows
 }
 
-// minFigures stay as long as the answer fits the screen: the measurement and the cause.
-const minFigures = 2
-
-// leastImportant is the index of the figure to drop first, or -1. The first figure, essential ones and the rows of a map stay.
-// So do bars that are compared with each other, unless the screen overflows.
-func leastImportant(figures []report.Figure, overflows bool) int {
-	drop := -1
-	for i, f := range figures {
-		if i == 0 || f.Essential() {
-			continue
-		}
-		partOfMap := isStrip(f) && (len(figures) > 2 || isStrip(figures[0]))
-		comparedBar := f.Share != nil && figures[i-1].Share != nil
-		if partOfMap || (comparedBar && !overflows) {
-			continue
-		}
-		if drop < 0 || f.Rank() >= figures[drop].Rank() {
-			drop = i
-		}
+func (p *page) answerWith(r report.Report, others []report.Metadata, l layout) {
+	a := *r.Answer
+	if r.Pool != nil && !l.poolMaps { // all of them, because half a map misleads
+		a.Figures = slices.DeleteFunc(slices.Clone(a.Figures), isStrip)
 	}
-	return drop
-}
-
-func (p *page) answerWith(a report.Answer, r report.Report, others []report.Metadata, causes int) {
 	p.headline(a.Heading(), a.Subject, a.Headline, leadSeverity(r))
 	if figures := FiguresOf(a); len(figures) > 0 {
 		p.blank()
 		p.figures(figures)
 	}
-	listed := !a.Code.Has(report.Churn) && p.poolCauses(r)
+	listed := l.poolCauses && !a.Code.Has(report.Churn) && p.poolCauses(r)
 	if a.Fix != nil {
 		p.blank()
 		p.fix(a)
 	}
-	if listed && a.Fix != nil {
+	if hidden := !l.poolCauses && r.Pool != nil; (listed || hidden) && a.Fix != nil {
 		p.nextPlan(r)
 	}
 	rest := page{style: p.style, palette: p.palette}
-	blockers, left := rest.further(r, causes)
+	blockers, left := rest.further(r, l.causes)
 	notes := append(alsoAffected(a, r, others, p.style), blockers...)
-	// Context gives way where the cause and its fix fill the screen.
-	draft := page{style: p.style, palette: p.palette}
-	draft.footer(a, notes, left)
-	whole := p.out.String() + "\n" + draft.out.String() + rest.out.String()
-	lines := strings.Count(whole, "\n")
-	if a.Fix != nil && a.Fix.Verify != "" && a.More == 0 { // it displaces nothing
-		lines--
-	}
-	contextFits := lines < maxAnswerLines || (a.More > 0 && p.rows(whole)+2 <= screenLines) // it can take two lines
-	if context := p.also(r); context != "" && contextFits {
+	if context := p.also(r); context != "" && l.context {
 		notes = append(notes, context)
 	}
 	hasBody := listed || a.Fix != nil || len(FiguresOf(a)) > 0
 	if hasBody || a.More > 0 {
 		p.blank()
 	}
-	p.footer(a, notes, left)
+	p.footer(a, notes, left, l.terse)
 	p.out.WriteString(rest.out.String())
 }
 
@@ -323,37 +262,6 @@ func bar(share float64, cells int, unicode bool) string {
 		marks = [2]string{"█", "·"}
 	}
 	return strings.Repeat(marks[0], full) + strings.Repeat(marks[1], cells-full)
-}
-
-// fix writes the fix of an answer that has one. After a fix that worked, it is only a next step.
-func (p *page) fix(a report.Answer) {
-	f, label := a.Fix, "Fix"
-	if a.State == report.StateFixed {
-		label = "Next"
-	}
-	summary := f.Summary
-	if f.Investigates && !strings.HasSuffix(summary, ":") {
-		summary += " To investigate:"
-	}
-	p.labelled(2, label, labelCells, p.palette.plain, summary)
-	for _, line := range commandLines(f.Command, p.style.commandWidth(4)) {
-		p.line(4, p.palette.command, Escape(line))
-	}
-	for line := range strings.Lines(f.YAML) {
-		p.line(4, p.palette.command, Escape(strings.TrimSuffix(line, "\n")))
-	}
-	p.labelled(2, "Warning", labelCells, p.palette.doubtful, strings.TrimSpace(f.Caution+" "+ForbiddenText(f.Check)))
-	if f.Check != nil && f.Check.Reason != report.NotSimulated && f.Check.Outcome != report.NotChecked {
-		p.labelled(2, "Checked", labelCells, p.palette.plain, CheckText(*f.Check))
-	}
-	if f.Verify == "" || lipgloss.Width(f.Verify) <= p.style.Width-2-labelCells {
-		p.verbatim(2, "Verify", labelCells, p.palette.command, f.Verify)
-		return
-	}
-	p.labelled(2, "Verify", labelCells, p.palette.plain, "Afterwards, run:")
-	for _, line := range commandLines(f.Verify, p.style.commandWidth(4)) {
-		p.line(4, p.palette.command, Escape(line))
-	}
 }
 
 func (s Style) ellipsis() string {

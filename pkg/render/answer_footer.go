@@ -9,11 +9,8 @@ import (
 )
 
 // footer ends an answer with its notes, the number of findings that the screen leaves out, the missing data and the evidence.
-func (p *page) footer(a report.Answer, notes []string, left int) {
+func (p *page) footer(a report.Answer, notes []string, left int, terse bool) {
 	var missing []string
-	if a.Unread != "" {
-		missing = append(missing, a.Unread)
-	}
 	switch c := uncheckedFix(a); {
 	case c == nil:
 	case c.Unrecorded:
@@ -25,8 +22,34 @@ func (p *page) footer(a report.Answer, notes []string, left int) {
 	if left > 0 {
 		p.list("Next", []string{"add -o wide to see " + countOf(left, "more finding")})
 	}
+	if a.Unread != "" {
+		missing = append(missing, a.Unread)
+	}
+	hasCommand := a.Unread != "" && a.UnreadCommand != ""
+	for i, text := range missing {
+		end := ""
+		if hasCommand && i == len(missing)-1 {
+			end = ". To read it, run:"
+		}
+		if terse {
+			text = p.firstLine(text, len(end))
+		}
+		missing[i] = text + end
+	}
 	p.list("Missing", missing)
+	if hasCommand {
+		p.command(a.UnreadCommand)
+	}
 	p.proof(a)
+}
+
+// firstLine cuts a text to what fits beside a label, with some cells to spare.
+func (p *page) firstLine(text string, spare int) string {
+	room := p.room(2+labelCells) - spare
+	if lipgloss.Width(Escape(text)) <= room {
+		return text
+	}
+	return strings.TrimRight(wrap(text, room-len("..."))[0], ".,:;") + p.style.ellipsis()
 }
 
 // uncheckedFix is the check of a fix that could have been checked and was not, or nil.

@@ -38,8 +38,9 @@ func (p *page) further(r report.Report, causes int) (notes []string, left int) {
 func (p *page) furtherFinding(f report.Finding, r report.Report) {
 	p.blank()
 	p.headline(alsoTitle+f.Heading(), p.shortSubject(f, r), headlineOf(f), f.Severity)
-	if len(f.Remedies) > 0 && !f.Consequence { // the root cause owns the fix
+	if len(f.Remedies) > 0 && !f.Consequence && !f.Remedies[0].NoChange { // the root cause owns the fix
 		p.labelled(2, "Fix", labelCells, p.palette.plain, f.Remedies[0].Summary)
+		p.changes(2, labelCells, f.Remedies[0].Changes)
 		p.labelled(2, "Warning", labelCells, p.palette.doubtful, essentialWarning(f.Remedies[0]))
 	}
 	p.list("Note", otherContainers(f.Alike, p.style))

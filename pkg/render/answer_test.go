@@ -9,6 +9,7 @@ import (
 
 	"github.com/charmbracelet/lipgloss"
 
+	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -187,14 +188,33 @@ func TestAnswersWithoutUTF8(t *testing.T) {
 	}
 }
 
-func TestLeastFiguresGiveWay(t *testing.T) {
+func TestWhatTheFixRestsOnStays(t *testing.T) {
+	r := causes(3)
+	a := r.Answer
+	a.Figures = append(a.Figures, report.FigureUptime.Row("2 h before the kill"))
+	a.Fix.Command = strings.Repeat("kubectl get pods\n", 6) + "kubectl get nodes"
+	a.Fix.Changes = []change.FieldChange{{Field: "limits.memory", Old: "1Gi", New: "2Gi"}}
+	a.Fix.Verify, a.Fix.Instead = "kubectl noderes verify deploy/web --for 4h", []string{"Lower the heap."}
+	a.Unread, a.UnreadCommand = strings.Repeat("the image cannot be pulled ", 16)+"at all", "kubectl noderes explain pod web --access=node"
+	for _, s := range []Style{{Width: 80, Height: 24}, {Width: 120, Height: 40}} {
+		text := answerText(t, r, s)
+		for _, want := range []string{"2 h before the kill", "limits.memory  1Gi -> 2Gi", a.Fix.Caution, a.Fix.Verify, a.Fix.Instead[0], a.UnreadCommand} {
+			if !strings.Contains(text, want) {
+				t.Errorf("no %q in\n%s", want, text)
+			}
+		}
+		if whole := strings.Contains(text, "at all"); whole != (s.Height == 40) || strings.Count(text, "\n") > s.Height {
+			t.Errorf("%d rows:\n%s", s.Height, text)
+		}
+	}
+}
+
+func TestManualStepsAreNumberedAndMarked(t *testing.T) {
 	r := killedReport(1)
-	row := report.Figure{Name: "NUMA 0", Marks: "aa ..", Text: "a app"}
-	r.Answer.Figures = []report.Figure{{Name: "why", Text: "first"}, {Name: "rule", Text: "second"}, row, {Name: "when", Text: "third"}}
-	r.Answer.Fix.Command = strings.Repeat("kubectl |\n", 4) + "kubectl"
+	r.Answer.Fix.Steps = []report.Step{{Manual: "Set --workers=2."}, {Command: r.Answer.Fix.Command}}
 	text := answerText(t, r, Style{Width: 80})
-	if lines := strings.Count(text, "\n"); lines > maxAnswerLines || strings.Contains(text, "third") || !strings.Contains(text, "first") || !strings.Contains(text, "aa ..") {
-		t.Errorf("%d lines:\n%s", lines, text)
+	if !strings.Contains(text, "  Step 1    By hand: Set --workers=2.\n  Step 2    "+r.Answer.Fix.Command+"\n") {
+		t.Errorf("got\n%s", text)
 	}
 }
 

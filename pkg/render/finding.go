@@ -1,6 +1,7 @@
 package render
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -221,8 +222,19 @@ func (p *page) remedies(remedies []report.Remedy) {
 	p.line(2, p.palette.faint, "Fix")
 	const width = len("Warning") + 2
 	for _, m := range remedies {
-		p.labelled(4, "-", 2, p.palette.plain, m.Summary)
-		p.verbatim(6, "Run", width, p.palette.command, m.Command)
+		summary := m.Summary
+		if m.Alternative {
+			summary = "Instead: " + summary
+		}
+		p.labelled(4, "-", 2, p.palette.plain, summary)
+		p.changes(6, width, m.Changes)
+		for _, step := range StepsOf(FixOf(m)) {
+			if step.Command == "" {
+				p.labelled(6, step.Label, width, p.palette.plain, step.Text)
+				p.verbatim(6, "", width, p.palette.command, step.YAML)
+			}
+			p.verbatim(6, cmp.Or(step.Label, "Run"), width, p.palette.command, step.Command)
+		}
 		if m.Command == "" || len(m.Edits) == 0 || m.Edits[0].Type == change.TypeStrategic { // else the command shows it
 			p.verbatim(6, "Patch", width, p.palette.command, m.Patch)
 		}
@@ -231,6 +243,7 @@ func (p *page) remedies(remedies []report.Remedy) {
 		if m.Check != nil {
 			p.labelled(6, "Checked", width, p.palette.plain, CheckText(*m.Check))
 		}
+		p.verbatim(6, "Verify", width, p.palette.command, m.Verify)
 		if u := m.Undo; u != nil && (u.Command != "" || len(u.Edits) > 0 || u.Manual != "" || !m.Cautions.Has(report.CautionNoUndo)) { // else the warning has it
 			p.undo(6, width, u)
 		}

@@ -114,15 +114,13 @@ func fixText(r report.Report, i int) string {
 	if r.Scan != nil {
 		a = r.Scan.Rows[i].Answer
 	}
-	lines := func(summary, caution, command string) string {
-		return "\n" + summary + warning("\n", caution) + "\n" + command
-	}
+
 	hasOwnAnswer := f.Lead || r.Scan != nil
 	switch {
 	case hasOwnAnswer && a != nil && a.Fix != nil:
-		return lines(a.Fix.Summary, a.Fix.Caution, a.Fix.Command)
+		return "\n" + fixInLines(*a.Fix)
 	case len(f.Remedies) > 0:
-		return lines(f.Remedies[0].Summary, f.Remedies[0].Caution, f.Remedies[0].Command)
+		return "\n" + fixInLines(FixOf(f.Remedies[0]))
 	}
 	return ""
 }

@@ -22,24 +22,7 @@ func Markdown(w io.Writer, reports []report.Report) error {
 			p.figures(FiguresOf(*a))
 			fence(&b, "text", p.out.String())
 			if a.Fix != nil {
-				b.WriteString("\n**Fix:** " + markdownText(a.Fix.Summary) + "\n")
-				if a.Fix.Caution != "" {
-					b.WriteString("\n**Warning:** " + markdownText(a.Fix.Caution) + "\n")
-				}
-				var lines []string
-				for _, line := range commandLines(a.Fix.Command, 0) { // the reader's shell is not known
-					lines = append(lines, Escape(line)+"\n")
-				}
-				fence(&b, "sh", strings.Join(lines, ""))
-				fence(&b, "yaml", escapeLines(a.Fix.YAML))
-				if c := a.Fix.Check; c != nil {
-					b.WriteString("\n**Checked:** " + markdownText(strings.TrimSpace(CheckText(*c)+" "+ForbiddenText(c))) + "\n")
-				}
-				if a.Fix.Verify != "" {
-					b.WriteString("\n**Verify:**\n")
-					fence(&b, "sh", escapeLines(a.Fix.Verify))
-				}
-				markdownUndo(&b, "Undo", a.Fix.Undo)
+				markdownFix(&b, *a)
 			}
 			b.WriteString("\n**Evidence:** " + markdownText(strings.TrimSpace(EvidenceText(*a)+" "+bracketed(string(a.Code)))) + "\n")
 		}
@@ -53,6 +36,42 @@ func Markdown(w io.Writer, reports []report.Report) error {
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
+}
+
+func markdownFix(b *strings.Builder, a report.Answer) {
+	labelled := func(label, text string) {
+		if text != "" {
+			b.WriteString("\n**" + label + ":** " + markdownText(text) + "\n")
+		}
+	}
+	f, label := a.Fix, FixLabel(a)
+	if f.Safer != "" {
+		labelled(label, f.Safer)
+		label = "Instead"
+	}
+	labelled(label, f.Summary)
+	fence(b, "text", strings.Join(changeLines(f.Changes, 0), "\n"))
+	labelled("Warning", f.Caution)
+	for _, step := range StepsOf(*f) {
+		labelled(step.Label, step.Text)
+		var lines []string
+		for _, line := range commandLines(step.Command, 0) { // the reader's shell is not known
+			lines = append(lines, Escape(line)+"\n")
+		}
+		fence(b, "sh", strings.Join(lines, ""))
+		fence(b, "yaml", escapeLines(step.YAML))
+	}
+	if c := f.Check; c != nil {
+		labelled("Checked", strings.TrimSpace(CheckText(*c)+" "+ForbiddenText(c)))
+	}
+	if f.Verify != "" {
+		labelled("Verify", VerifyText(*f))
+		fence(b, "sh", escapeLines(f.Verify))
+	}
+	markdownUndo(b, "Undo", f.Undo)
+	for _, other := range f.Instead {
+		labelled("Instead", other)
+	}
 }
 
 // fence writes a block of code that no line of it can end.

@@ -91,7 +91,9 @@ func editsOf(r report.Remedy) []change.Edit {
 func leadingRemedies(r report.Report) []report.Remedy {
 	var out []report.Remedy
 	for _, f := range r.Findings {
-		i := slices.IndexFunc(f.Remedies, func(r report.Remedy) bool { return len(editsOf(r)) > 0 })
+		i := slices.IndexFunc(f.Remedies, func(r report.Remedy) bool {
+			return len(editsOf(r)) > 0 && (!r.Alternative || f.Remedies[0].Alternative)
+		})
 		optional := f.Plays() == report.RoleHealthy && r.Verification == nil // a lower limit is an option, not a fix
 		switch {
 		case i < 0 || f.Consequence || optional:

@@ -149,7 +149,7 @@ func (p *page) scanRow(r report.Report, i int) {
 	}
 	a = new(*a)
 	a.Unread = "" // the summary of the scan says it once
-	p.footer(*a, nil, 0)
+	p.footer(*a, nil, 0, false)
 }
 
 // affectedText describes how many pods or nodes a row affects, for how long, and in which workloads.

@@ -28,6 +28,8 @@ type Answer struct {
 	Fix     *Fix     `json:"fix,omitempty"`
 	// Unread names the missing data, and the flag or RBAC permission that helps most.
 	Unread string `json:"unread,omitempty"`
+	// UnreadCommand asks the same question with the access that reads that data.
+	UnreadCommand string `json:"unreadCommand,omitempty"`
 	// More counts the other findings that are critical or warnings.
 	More int `json:"more,omitempty"`
 }
@@ -36,6 +38,15 @@ type Answer struct {
 type Fix struct {
 	Summary string `json:"summary,omitempty"`
 	Command string `json:"command,omitempty"`
+	// NoChange, Guessed and Changes are those of [Remedy], and Steps is its Procedure.
+	NoChange bool                 `json:"noChange,omitempty"`
+	Guessed  bool                 `json:"guessed,omitempty"`
+	Changes  []change.FieldChange `json:"changes,omitempty"`
+	Steps    []Step               `json:"steps,omitempty"`
+	// Safer is advice to follow first, because the fix has a risk that it avoids.
+	Safer string `json:"safer,omitempty"`
+	// Instead are the summaries of the alternatives. The finding has their commands.
+	Instead []string `json:"instead,omitempty"`
 	// Investigates marks a Command that only reads, and so does not make the change that Summary asks for.
 	Investigates bool `json:"-"`
 	// Risk is that of [Remedy].

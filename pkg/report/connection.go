@@ -38,14 +38,22 @@ func (r *Report) eachCommand(visit func(command *string)) {
 			visit(&u.Command)
 		}
 	}
+	steps := func(all []Step) {
+		for i := range all {
+			visit(&all[i].Command)
+		}
+	}
 	for _, a := range r.answers() {
+		visit(&a.UnreadCommand)
 		if f := a.Fix; f != nil {
+			steps(f.Steps)
 			visit(&f.Command)
 			visit(&f.Verify)
 			undo(f.Undo)
 		}
 	}
 	for _, m := range r.remedies() {
+		steps(m.Procedure)
 		visit(&m.Command)
 		visit(&m.Verify)
 		undo(m.Undo)

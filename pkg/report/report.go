@@ -216,6 +216,16 @@ type Remedy struct {
 	Summary string `json:"summary"`
 	// Short is the fix in a few words, where it is not the one that its finding's code suggests.
 	Short string `json:"-"`
+	// Alternative marks a remedy that is offered instead of the fix. It leads only if every other remedy fails its check.
+	Alternative bool `json:"alternative,omitempty"`
+	// NoChange marks the conclusion that nothing has to be changed.
+	NoChange bool `json:"noChange,omitempty"`
+	// Guessed marks a size that no measurement supports. Verify measures the need and replaces it.
+	Guessed bool `json:"guessed,omitempty"`
+	// Changes are the fields that Edits, Settings and the manual steps change.
+	Changes []change.FieldChange `json:"changes,omitempty"`
+	// Procedure is set if Command is not the whole fix. It has all steps in their order.
+	Procedure []Step `json:"steps,omitempty"`
 	// Steps are the fix as data. Command, Patch and Edits are derived from them.
 	Steps   change.Steps  `json:"-"`
 	Command string        `json:"command,omitempty"`
@@ -247,6 +257,8 @@ type Setting struct {
 	Argument string `json:"argument"`
 	// Was is the present value, if it was seen.
 	Was string `json:"was,omitempty"`
+	// Where names the place to set it, if that is known.
+	Where string `json:"where,omitempty"`
 }
 
 // Outcome is the result of checking a fix before it is shown.

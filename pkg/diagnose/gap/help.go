@@ -2,6 +2,7 @@ package gap
 
 import (
 	"cmp"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -154,4 +155,20 @@ func canBeClosed(g report.Gap) bool {
 func needsPrivileged(g report.Gap) bool {
 	hasReadError := g.Failure == report.FailureUnreadable && g.Detail != ""
 	return g.Access == report.AccessPrivileged && g.Failure != report.FailureTimeout && !hasReadError
+}
+
+// flagAdvice matches the end of a help text that names a flag. The collector records such advice in bundles, as text.
+var flagAdvice = regexp.MustCompile(`(?:(: )(?:collect with|needs|use)|;(?: use)?) (--access=(?:node|exec)|--privileged)(?: may read it| reads it from the node)?$`)
+
+// CutFlag splits a text of [HelpFor] into what is missing and the flag that supplies it, which is "" if none does.
+func CutFlag(help string) (missing, flag string) {
+	m := flagAdvice.FindStringSubmatch(help)
+	if m == nil {
+		return help, ""
+	}
+	missing = strings.TrimSuffix(help, m[0])
+	if m[1] != "" {
+		missing += ": not read"
+	}
+	return missing, m[2]
 }

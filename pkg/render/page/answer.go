@@ -34,7 +34,7 @@ func (d *writer) answer(s section, v render.View) {
 	d.Shut()
 	d.figures(render.FiguresOf(*a))
 	if a.Fix != nil {
-		d.fix(shownFix(*a.Fix))
+		d.fix(*a)
 	}
 	if len(s.alsoAffected) > 0 {
 		d.Open(markup.P, markup.Class.Is("so-too"))
@@ -52,6 +52,7 @@ func (d *writer) answer(s section, v render.View) {
 	}
 	if a.Unread != "" {
 		d.labelled("Missing", a.Unread)
+		d.command(a.UnreadCommand)
 	}
 	if a.Proof != "" {
 		d.labelled("Evidence", render.EvidenceText(*a))
@@ -103,17 +104,27 @@ func (d *writer) moment(t metav1.Time) {
 	d.Put(markup.Time, t.UTC().Format("2006-01-02 15:04:05")+" UTC", markup.DateTime.Is(t.UTC().Format("2006-01-02T15:04:05Z")))
 }
 
-// shownFix is what the page shows of an answer's fix, or of a remedy.
-type shownFix report.Fix
-
 // fix is what to do, with a command that one click selects.
-func (d *writer) fix(f shownFix) {
+func (d *writer) fix(a report.Answer) {
+	f, label := *a.Fix, render.FixLabel(a)
 	d.Open(markup.Div, markup.Class.Is("fix"))
-	if f.Summary != "" {
-		d.labelled("Fix", f.Summary)
+	if f.Safer != "" {
+		d.labelled(label, f.Safer)
+		label = "Instead"
 	}
-	d.command(f.Command)
-	d.command(strings.TrimSuffix(f.YAML, "\n"))
+	if f.Summary != "" {
+		d.labelled(label, f.Summary)
+	}
+	for _, row := range render.ChangeRows(f.Changes) {
+		d.labelled("Changes", row.Field+": "+row.Values)
+	}
+	for _, step := range render.StepsOf(f) {
+		if step.Label != "" {
+			d.labelled(step.Label, step.Text)
+		}
+		d.command(step.Command)
+		d.command(strings.TrimSuffix(step.YAML, "\n"))
+	}
 	if caution := strings.TrimSpace(f.Caution + " " + render.ForbiddenText(f.Check)); caution != "" {
 		d.labelled("Warning", caution)
 	}
@@ -121,16 +132,18 @@ func (d *writer) fix(f shownFix) {
 		d.labelled("Checked", render.CheckText(*f.Check))
 	}
 	if f.Verify != "" {
-		d.labelled("Verify", "Afterwards, run:")
+		d.labelled("Verify", render.VerifyText(f))
 		d.command(f.Verify)
+	}
+	for _, other := range f.Instead {
+		d.labelled("Instead", other)
 	}
 	d.undo(f.Undo)
 	d.Shut()
 }
 
-func fixOf(m report.Remedy) shownFix {
-	return shownFix{Summary: m.Summary, Command: m.Command, Caution: m.Caution, Check: m.Check, Undo: m.Undo}
-}
+// fixOf is [writer.fix] for a remedy of a finding.
+func (d *writer) fixOf(m report.Remedy) { d.fix(report.Answer{Fix: new(render.FixOf(m))}) }
 
 // undo is folded, so that its command is not taken for the fix.
 func (d *writer) undo(u *report.Undo) {
@@ -172,7 +185,7 @@ func (d *writer) further(v render.View) {
 		d.Text(" " + sentence(v.Subject(f), render.HeadlineOf(f)))
 		d.Shut()
 		if len(f.Remedies) > 0 && !f.Consequence {
-			d.fix(fixOf(f.Remedies[0]))
+			d.fixOf(f.Remedies[0])
 		}
 		d.Shut()
 	}

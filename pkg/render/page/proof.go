@@ -95,7 +95,7 @@ func (d *writer) evidence(exhibits []render.Exhibit, code string) {
 }
 
 func (d *writer) remedy(m report.Remedy) {
-	d.fix(fixOf(m))
+	d.fixOf(m)
 	if m.Effect != "" {
 		d.labelled("Effect", m.Effect)
 	}

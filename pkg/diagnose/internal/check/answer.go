@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -20,6 +21,8 @@ type Draft struct {
 	Gaps []report.Gap
 	// More counts the other findings that are critical or warnings.
 	More int
+	// Again is the command that asks the same question, to which a hint adds its flags. It is empty if there is none.
+	Again change.Steps
 }
 
 // DraftOf drafts the answer that findings[lead] gives.
@@ -50,10 +53,14 @@ func NewAnswer(d Draft) *report.Answer {
 	if d.Role == report.RoleUnknown && d.Code.Group() != report.GroupShrinking {
 		lacking = report.EvidenceMissing // what matters is the data of the checks that did not run
 	}
+	unread, command := gap.HelpFor(lacking, d.Gaps), ""
+	if text, flag := gap.CutFlag(unread); flag != "" && len(d.Again) > 0 {
+		unread, command = text, d.Again.Flags(flag).String()
+	}
 	return &report.Answer{
 		State: d.State, Title: d.Heading(), Status: d.Status, Subject: d.About, Headline: d.Headline,
 		Code: d.Code, Reason: d.Reason, Role: d.Role, Confidence: d.Confidence, CauseConfidence: d.CauseConfidence,
-		Proof: d.Proof, Figures: d.Figures, Fix: FixOf(d.Remedies), Unread: gap.HelpFor(lacking, d.Gaps), More: d.More,
+		Proof: d.Proof, Figures: d.Figures, Fix: FixOf(d.Remedies), Unread: unread, UnreadCommand: command, More: d.More,
 	}
 }
 

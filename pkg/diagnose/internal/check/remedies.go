@@ -70,6 +70,7 @@ func rankRemedies(f *report.Finding) {
 	if len(usable) == 0 {
 		usable = []report.Remedy{{Summary: strings.TrimSpace("No fix passed its check. " + preferred.Check.Detail), Short: "no fix passed its check"}}
 	}
+	usable, alternatives := splitAlternatives(usable)
 	// A change of the kubelet affects every pod on the node, so no check moves it ahead of a change of the pod.
 	sortAmong(usable, func(r report.Remedy) bool { return checkable(r) && changesKubelet(r) })
 	sortAmong(usable, func(r report.Remedy) bool { return checkable(r) && !changesKubelet(r) })
@@ -82,7 +83,22 @@ func rankRemedies(f *report.Finding) {
 	if displaced := Failed(preferred) || outranked; displaced && first.Short == "" {
 		first.Short = "run explain on it"
 	}
-	f.Remedies = slices.Concat(confirmation(*f, usable), usable, failures)
+	f.Remedies = slices.Concat(confirmation(*f, usable), usable, alternatives, failures)
+}
+
+// splitAlternatives separates the remedies that can lead from those that are only offered instead.
+func splitAlternatives(usable []report.Remedy) (leading, alternatives []report.Remedy) {
+	for _, r := range usable {
+		if r.Alternative {
+			alternatives = append(alternatives, r)
+		} else {
+			leading = append(leading, r)
+		}
+	}
+	if len(leading) == 0 {
+		return alternatives[:1:1], alternatives[1:]
+	}
+	return leading, alternatives
 }
 
 // confirmation is the remedy to put before a destructive one that would be shown, unless two sources prove its cause.
@@ -121,21 +137,32 @@ func best(usable []report.Remedy) (i int, afterAdvice bool) {
 	return i, i > 0 && (isNodeSearch(r) || riskier)
 }
 
+// maxAlternatives is how many alternatives an answer names.
+const maxAlternatives = 2
+
 // FixOf is the fix that an answer shows for a list of remedies. It is nil if each has failed its check.
 func FixOf(remedies []report.Remedy) *report.Fix {
 	usable := slices.DeleteFunc(slices.Clone(remedies), Failed)
 	if len(usable) == 0 {
 		return nil
 	}
+	usable, alternatives := splitAlternatives(usable)
 	i, afterAdvice := best(usable)
 	r := Spelled(usable[i])
 	fix := &report.Fix{Summary: r.Summary, Command: r.Command, Edits: r.Edits, Settings: r.Settings, Check: r.Check, Risk: r.Risk, Cautions: r.Cautions.Essential(),
-		YAML: r.Steps.Snippet(), Undo: r.Undo, Verify: r.Verify}
+		YAML: r.Steps.Snippet(), Undo: r.Undo, Verify: r.Verify, NoChange: r.NoChange, Guessed: r.Guessed, Changes: r.Changes, Steps: r.Procedure}
+	for _, other := range alternatives[:min(len(alternatives), maxAlternatives)] {
+		fix.Instead = append(fix.Instead, other.Summary)
+	}
 	// The summary of one of the plugin's own commands says what it is for.
 	fix.Investigates = r.Steps.Runnable() && r.Steps.Effect() == change.Reads && !r.Steps.Runs("kubectl", "noderes")
 	fix.Caution = fix.Cautions.String()
-	if advice := usable[0]; afterAdvice {
-		fix.Summary = strings.TrimSpace(advice.Summary+" "+advice.Cautions.Essential().String()) + " Or: " + fix.Summary
+	switch advice := Sentences(usable[0].Summary, usable[0].Cautions.Essential().String()); {
+	case !afterAdvice:
+	case isNodeSearch(r): // it serves the advice
+		fix.Summary = Sentences(advice, fix.Summary)
+	default:
+		fix.Safer = advice
 	}
 	return fix
 }

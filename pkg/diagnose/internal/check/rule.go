@@ -3,6 +3,7 @@
 package check
 
 import (
+	"cmp"
 	"reflect"
 	"slices"
 
@@ -71,7 +72,7 @@ func Spelled(r report.Remedy) report.Remedy {
 	if edits := r.Steps.Edits(); r.Patch == "" || !reflect.DeepEqual(edits, r.Edits) {
 		r.Patch, r.Edits = r.Steps.PatchText(), edits
 	}
-	r.Command = r.Steps.String()
+	r.Command, r.Procedure = r.Steps.String(), procedure(r)
 	r.Caution = r.Cautions.String()
 	return r
 }
@@ -82,4 +83,32 @@ func Weaker(a, b report.Confidence) report.Confidence {
 		return b
 	}
 	return a
+}
+
+// procedure lists the steps of a remedy if one of them is manual. Settings come first, because the commands restart the program.
+func procedure(r report.Remedy) (out []report.Step) {
+	if len(r.Settings) == 0 && !r.Steps.HasManual() {
+		return nil
+	}
+	for i, s := range r.Settings {
+		samePlace := func(other report.Setting) bool { return other.Where == s.Where }
+		if slices.ContainsFunc(r.Settings[:i], samePlace) {
+			continue
+		}
+		var arguments []string
+		for _, other := range r.Settings[i:] {
+			if samePlace(other) {
+				arguments = append(arguments, other.Argument)
+			}
+		}
+		out = append(out, report.Step{Manual: "Set " + Join(arguments) + " in " + cmp.Or(s.Where, "the program's arguments or configuration") + "."})
+	}
+	for i, step := range r.Steps {
+		if manual, yaml := r.Steps.Instructions(i); manual != "" {
+			out = append(out, report.Step{Manual: manual, YAML: yaml})
+		} else if len(step.Pipeline) > 0 {
+			out = append(out, report.Step{Command: r.Steps[i : i+1].String()})
+		}
+	}
+	return out
 }

@@ -35,14 +35,24 @@ func (u Undoer) Undo(steps change.Steps, cautions report.Cautions) (*report.Undo
 	undo := u.ledger.Undo(steps)
 	irreversible := strings.Join(slices.Concat(undo.Lost, undo.Unknown), " ")
 	if len(undo.Steps) == 0 && irreversible == "" {
-		return nil, cautions
+		return UndoSettings(nil, setByHand(steps)), cautions
 	}
 	if !cautions.Has(report.CautionDataLoss, report.CautionRestart, report.CautionAvailability, report.CautionRollout) { // these name the loss
 		cautions = cautions.Warn(report.CautionNoUndo, strings.Join(undo.Lost, " "))
 	}
 	cautions = cautions.Warn(report.CautionNoUndo, strings.Join(undo.Unknown, " "))
 	back := u.store.withoutReplacedPods(steps, undo.Steps)
-	return &report.Undo{Command: back.String(), Edits: back.Edits(), Condition: strings.Join(undo.Conditions, " "), Irreversible: irreversible}, cautions
+	out := &report.Undo{Command: back.String(), Edits: back.Edits(), Condition: strings.Join(undo.Conditions, " "), Irreversible: irreversible}
+	return UndoSettings(out, setByHand(steps)), cautions
+}
+
+func setByHand(steps change.Steps) (settings []report.Setting) {
+	for _, step := range steps {
+		if step.Sets != nil {
+			settings = append(settings, report.Setting{Name: step.Sets.Field, Was: step.Sets.Old})
+		}
+	}
+	return settings
 }
 
 // UndoSettings adds to the undo of a fix, which may be nil, how to restore the settings that the user makes by hand.

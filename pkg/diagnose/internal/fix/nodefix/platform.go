@@ -53,5 +53,5 @@ func OnPlatform(s *snapshot.Snapshot, r report.Remedy) report.Remedy {
 	if why == "" {
 		return r
 	}
-	return report.Remedy{Summary: r.Summary, Short: r.Short, Effect: r.Effect, Cautions: report.Warn(report.CautionPrecondition, why)}
+	return report.Remedy{Summary: r.Summary, Short: r.Short, Alternative: r.Alternative, Effect: r.Effect, Cautions: report.Warn(report.CautionPrecondition, why)}
 }

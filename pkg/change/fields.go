@@ -1,0 +1,292 @@
+package change
+
+import (
+	"maps"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/api/resource"
+)
+
+// None is the value of a field that is not set.
+const None = "<none>"
+
+// FieldChange is one field that a fix changes.
+type FieldChange struct {
+	// Object is empty for a setting of a program.
+	Object    Object `json:"object,omitzero"`
+	Container string `json:"container,omitempty"`
+	// Field is named as people do, such as "limits.memory" or "env JAVA_OPTS".
+	Field string `json:"field"`
+	// Old is empty if the value was not read. Both are "<none>" for a field that is not set.
+	Old string `json:"old,omitempty"`
+	New string `json:"new"`
+}
+
+// Changes lists the fields that the steps change, with their old values from a store.
+func (s Steps) Changes(store Store) (out []FieldChange) {
+	for _, step := range s {
+		if step.Sets != nil {
+			out = append(out, *step.Sets)
+		}
+		for _, e := range step.Edits {
+			out = append(out, e.changes(store)...)
+		}
+	}
+	return out
+}
+
+func (e Edit) changes(store Store) []FieldChange {
+	source := e.Object
+	if e.CopyOf != "" {
+		source.Name = e.CopyOf
+	}
+	before, err := store.ObjectJSON(source)
+	if err != nil {
+		before = nil
+	}
+	w := fieldWalker{edit: e, read: before != nil, exact: func(path []string, old any) bool { return store.Exact(source, path, old) }}
+	old, patch := decodeObject(before), decodeObject(e.Patch)
+	switch {
+	case e.Type == TypeDelete:
+		return nil
+	case e.CopyOf != "": // the rest of the patch only makes the copy acceptable
+		w.out = append(w.out, FieldChange{Object: e.Object, Field: "name", Old: e.CopyOf, New: e.Name})
+		patch = withoutGenerated(patch)
+	case e.Type == TypeCreate:
+		old, patch, w.read, w.exact = nil, map[string]any{"spec": patch["spec"]}, true, func([]string, any) bool { return true }
+	case e.Type == TypeJSON:
+		resolved, err := e.Resolved(before)
+		if err != nil {
+			return e.operations()
+		}
+		patch = decodeObject(resolved.AsMerge)
+	}
+	w.walk(nil, old, patch, false)
+	return w.out
+}
+
+// withoutGenerated removes from the patch of a copy what the API server generates again.
+func withoutGenerated(patch map[string]any) map[string]any {
+	spec, _ := patch["spec"].(map[string]any)
+	template, _ := spec["template"].(map[string]any)
+	delete(template, "metadata")
+	delete(spec, "selector")
+	delete(spec, "ephemeralContainers")
+	return map[string]any{"spec": spec}
+}
+
+// operations are the changes of a JSON patch whose object was not read.
+func (e Edit) operations() []FieldChange {
+	w := fieldWalker{edit: e}
+	ops, _ := decodeObject([]byte(`{"ops":` + string(e.Patch) + "}"))["ops"].([]any)
+	for _, item := range ops {
+		op, _ := item.(map[string]any)
+		pointer, _ := op["path"].(string)
+		if op["op"] == "test" {
+			continue
+		}
+		var path []segment
+		for name := range strings.SplitSeq(strings.TrimPrefix(pointer, "/"), "/") {
+			if _, err := strconv.Atoi(name); (err == nil || name == "-") && len(path) > 0 {
+				path[len(path)-1].item = strings.ReplaceAll(name, "-", "new")
+				continue
+			}
+			path = append(path, segment{name: strings.NewReplacer("~1", "/", "~0", "~").Replace(name)})
+		}
+		w.walk(path, nil, op["value"], false)
+	}
+	return w.out
+}
+
+// segment is a field in a path, and the name or index of an item if the field is a list.
+type segment struct{ name, item string }
+
+type fieldWalker struct {
+	edit  Edit
+	read  bool
+	exact func(path []string, old any) bool
+	out   []FieldChange
+}
+
+// walk compares a part of the patch with the old object. If replaced is set, old fields that the patch lacks are removed.
+func (w *fieldWalker) walk(path []segment, old, patch any, replaced bool) {
+	switch value := patch.(type) {
+	case map[string]any:
+		w.object(path, old, value, replaced)
+	case []any:
+		w.list(path, old, value)
+	default:
+		w.leaf(path, old, patch)
+	}
+}
+
+func (w *fieldWalker) object(path []segment, old any, patch map[string]any, replaced bool) {
+	was, _ := old.(map[string]any)
+	if patch["$patch"] == "delete" {
+		w.leaf(path, old, nil)
+		return
+	}
+	fields := maps.Clone(patch)
+	if replaced && fields != nil {
+		for name := range was {
+			fields[name] = patch[name]
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(fields)) {
+		isItemKey := len(path) > 0 && fields[name] == path[len(path)-1].item && slices.Contains(itemKeys, name)
+		if !isItemKey && !strings.HasPrefix(name, "$") {
+			w.walk(append(slices.Clip(path), segment{name: name}), was[name], fields[name], replaced)
+		}
+	}
+}
+
+// itemKeys are the fields that identify the items of a list.
+var itemKeys = []string{"mountPath", "name", "containerName", "key"}
+
+func itemKey(item any) string {
+	fields, _ := item.(map[string]any)
+	for _, key := range itemKeys {
+		if text, _ := fields[key].(string); text != "" {
+			return text
+		}
+	}
+	return ""
+}
+
+func (w *fieldWalker) list(path []segment, old any, patch []any) {
+	was, _ := old.([]any)
+	at := func(item string) []segment {
+		return append(slices.Clone(path[:len(path)-1]), segment{path[len(path)-1].name, item})
+	}
+	unkeyed := func(item any) bool { return itemKey(item) == "" }
+	isScalar := func(item any) bool { _, isObject := item.(map[string]any); return !isObject }
+	merged := w.edit.Type == TypeStrategic || w.edit.CopyOf != ""
+	switch all := slices.Concat(was, patch); {
+	case len(path) == 0:
+	case len(all) > 0 && !slices.ContainsFunc(all, unkeyed):
+		find := func(in []any, like any) any {
+			if i := slices.IndexFunc(in, func(item any) bool { return itemKey(item) == itemKey(like) }); i >= 0 {
+				return in[i]
+			}
+			return nil
+		}
+		for _, item := range patch {
+			w.walk(at(itemKey(item)), find(was, item), item, !merged)
+		}
+		for _, item := range was {
+			if !merged && find(patch, item) == nil {
+				w.leaf(at(itemKey(item)), item, nil)
+			}
+		}
+	case len(all) == 0, slices.ContainsFunc(all, isScalar):
+		w.leaf(path, old, patch)
+	case len(was) == len(patch):
+		for i := range patch {
+			w.walk(at(strconv.Itoa(i)), was[i], patch[i], true)
+		}
+	default:
+		w.addedAndRemoved(at, was, patch)
+	}
+}
+
+// addedAndRemoved compares lists of different lengths, whose items have no identity but their content.
+func (w *fieldWalker) addedAndRemoved(at func(item string) []segment, old, patch []any) {
+	has := func(list []any, item any) bool {
+		return slices.ContainsFunc(list, func(other any) bool { return reflect.DeepEqual(other, item) })
+	}
+	for i, item := range old {
+		if !has(patch, item) {
+			w.leaf(at(strconv.Itoa(i)), item, nil)
+		}
+	}
+	for i, item := range patch {
+		if !has(old, item) {
+			w.leaf(at(strconv.Itoa(i)), nil, item)
+		}
+	}
+}
+
+func (w *fieldWalker) leaf(path []segment, old, value any) {
+	if len(path) == 0 {
+		return
+	}
+	names := make([]string, len(path))
+	for i, s := range path {
+		names[i] = s.name
+	}
+	c := FieldChange{Object: w.edit.Object, Old: valueText(old), New: valueText(value)}
+	c.Container, c.Field = fieldName(path)
+	known := w.read && w.exact(names, old)
+	if (known || old != nil) && sameValue(c.Old, c.New) {
+		return
+	}
+	if !known {
+		c.Old = ""
+	}
+	w.out = append(w.out, c)
+}
+
+func sameValue(a, b string) bool {
+	x, errX := resource.ParseQuantity(a)
+	y, errY := resource.ParseQuantity(b)
+	return a == b || (errX == nil && errY == nil && x.Equal(y))
+}
+
+// valueText writes a value as YAML's flow style would, without quotes.
+func valueText(value any) string {
+	var parts []string
+	switch v := value.(type) {
+	case nil:
+		return None
+	case string:
+		if v == "" {
+			return `""`
+		}
+		return v
+	case []any:
+		for _, item := range v {
+			parts = append(parts, valueText(item))
+		}
+		return "[" + strings.Join(parts, ", ") + "]"
+	case map[string]any:
+		for _, name := range slices.Sorted(maps.Keys(v)) {
+			parts = append(parts, name+": "+valueText(v[name]))
+		}
+		return "{" + strings.Join(parts, ", ") + "}"
+	}
+	return string(encode(value))
+}
+
+// fieldName shortens a path to the name that people use, and takes the container out of it.
+func fieldName(path []segment) (container, field string) {
+	inTemplate := false
+	for len(path) > 1 && slices.Contains([]string{"spec", "template", "jobTemplate", "metadata"}, path[0].name) {
+		inTemplate, path = inTemplate || path[0].name == "template", path[1:]
+	}
+	if list := path[0]; len(path) > 1 && list.item != "" && (list.name == "containers" || list.name == "initContainers") {
+		if container, path = list.item, path[1:]; len(path) > 1 && path[0].name == "resources" {
+			path = path[1:]
+		}
+	}
+	switch first := path[0]; {
+	case first.name == "env" && first.item != "":
+		return container, "env " + first.item
+	case len(path) == 2 && (first.name == "annotations" || first.name == "labels"):
+		field = strings.TrimSuffix(first.name, "s") + " " + path[1].name
+		if inTemplate {
+			field = "template " + field
+		}
+		return container, field
+	}
+	var parts []string
+	for _, s := range path {
+		if s.item != "" {
+			s.name += "[" + s.item + "]"
+		}
+		parts = append(parts, s.name)
+	}
+	return container, strings.Join(parts, ".")
+}

@@ -1,0 +1,203 @@
+package render
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/charmbracelet/lipgloss"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// FixLabel is the label of a fix's summary. After a fix that worked, it is only a next step.
+func FixLabel(a report.Answer) string {
+	switch {
+	case a.Fix.NoChange:
+		return "Note"
+	case a.State == report.StateFixed:
+		return "Next"
+	}
+	return "Fix"
+}
+
+// VerifyText introduces the command that verifies a fix.
+func VerifyText(f report.Fix) string {
+	if f.Guessed {
+		return "The size is a guess. This measures the need and replaces it:"
+	}
+	return "Afterwards, run:"
+}
+
+// fix writes the fix of an answer that has one.
+func (p *page) fix(a report.Answer) {
+	f, label := a.Fix, FixLabel(a)
+	if f.Safer != "" {
+		p.labelled(2, label, labelCells, p.palette.plain, f.Safer)
+		label = "Instead"
+	}
+	summary := f.Summary
+	if f.Investigates && !strings.HasSuffix(summary, ":") {
+		summary += " To investigate:"
+	}
+	p.labelled(2, label, labelCells, p.palette.plain, summary)
+	p.changes(2, labelCells, f.Changes)
+	p.steps(StepsOf(*f))
+	p.labelled(2, "Warning", labelCells, p.palette.doubtful, strings.TrimSpace(f.Caution+" "+ForbiddenText(f.Check)))
+	if f.Check != nil && f.Check.Reason != report.NotSimulated && f.Check.Outcome != report.NotChecked {
+		p.labelled(2, "Checked", labelCells, p.palette.plain, CheckText(*f.Check))
+	}
+	if fitsLine := lipgloss.Width(f.Verify) <= p.style.Width-2-labelCells; f.Verify == "" || (fitsLine && !f.Guessed) {
+		p.verbatim(2, "Verify", labelCells, p.palette.command, f.Verify)
+	} else {
+		p.labelled(2, "Verify", labelCells, p.palette.plain, VerifyText(*f))
+		p.command(f.Verify)
+	}
+	p.list("Instead", f.Instead)
+}
+
+// ShownStep is a step of a fix with its label, such as "Step 2". The label of a fix's only command is empty.
+type ShownStep struct{ Label, Text, Command, YAML string }
+
+// StepsOf numbers the steps of a fix and marks the manual ones. Commands that do the whole fix are one step.
+func StepsOf(f report.Fix) []ShownStep {
+	switch {
+	case len(f.Steps) == 0:
+		return []ShownStep{{Command: f.Command, YAML: f.YAML}}
+	case len(f.Steps) == 1:
+		return []ShownStep{{"By hand", f.Steps[0].Manual, f.Steps[0].Command, f.Steps[0].YAML}}
+	}
+	var out []ShownStep
+	for i, step := range f.Steps {
+		text := "Run:"
+		if step.Manual != "" {
+			text = "By hand: " + step.Manual
+		}
+		out = append(out, ShownStep{fmt.Sprint("Step ", i+1), text, step.Command, step.YAML})
+	}
+	return out
+}
+
+func (p *page) steps(steps []ShownStep) {
+	for _, step := range steps {
+		oneLine := !strings.Contains(step.Command, "\n") && lipgloss.Width(step.Command) <= p.style.Width-2-labelCells
+		if step.Label != "" && step.Command != "" && oneLine {
+			p.verbatim(2, step.Label, labelCells, p.palette.command, step.Command)
+			continue
+		}
+		p.labelled(2, step.Label, labelCells, p.palette.plain, step.Text)
+		p.command(step.Command)
+		for line := range strings.Lines(step.YAML) {
+			p.line(4, p.palette.command, Escape(strings.TrimSuffix(line, "\n")))
+		}
+	}
+}
+
+// command writes commands below a label, broken so that they can be pasted.
+func (p *page) command(script string) {
+	for _, line := range commandLines(script, p.style.commandWidth(4)) {
+		p.line(4, p.palette.command, Escape(line))
+	}
+}
+
+// ChangeRow is a changed field, and its old and new value as text.
+type ChangeRow struct{ Field, Values string }
+
+// ChangeRows has a row for each changed field. Rows name their object and container if these differ, and the same change of several
+// objects is one row. The text is not escaped.
+func ChangeRows(changes []change.FieldChange) (rows []ChangeRow) {
+	type group struct {
+		change.FieldChange
+		count int
+	}
+	var groups []group
+	var objects []change.Object
+	var containers []string
+	for _, c := range changes {
+		same := func(g group) bool {
+			other := c
+			other.Object.Namespace, other.Object.Name = g.Object.Namespace, g.Object.Name
+			return g.FieldChange == other
+		}
+		if i := slices.IndexFunc(groups, same); i >= 0 {
+			groups[i].count++
+			continue
+		}
+		groups = append(groups, group{c, 1})
+		if c.Object.Kind != "" && !slices.Contains(objects, c.Object) {
+			objects = append(objects, c.Object)
+		}
+		if c.Container != "" && !slices.Contains(containers, c.Container) {
+			containers = append(containers, c.Container)
+		}
+	}
+	for _, g := range groups {
+		var of []string
+		switch {
+		case g.Object.Kind == "":
+		case g.count > 1:
+			of = append(of, countOf(g.count, g.Object.Kind))
+		case len(objects) > 1:
+			of = append(of, g.Object.Kind+" "+g.Object.Name)
+		}
+		if g.Container != "" && len(containers) > 1 {
+			of = append(of, "container "+g.Container)
+		}
+		values := cmp.Or(g.Old, "(not read)") + " → " + g.New
+		rows = append(rows, ChangeRow{g.Field, strings.TrimSpace(values + " " + bracketed(strings.Join(of, ", ")))})
+	}
+	return rows
+}
+
+// changeLines aligns the rows in two columns, within a width (0 for none).
+func changeLines(changes []change.FieldChange, width int) (lines []string) {
+	const maxFieldCells = 30
+	rows, column := ChangeRows(changes), 0
+	for _, row := range rows {
+		if cells := lipgloss.Width(Escape(row.Field)); cells <= maxFieldCells {
+			column = max(column, cells)
+		}
+	}
+	for _, row := range rows {
+		line := pad(Escape(row.Field), column, false) + strings.Repeat(" ", gap) + Escape(row.Values)
+		if width == 0 || lipgloss.Width(line) < width { // the arrow takes two cells in ASCII
+			lines = append(lines, line)
+			continue
+		}
+		lines = append(lines, wrap(Escape(row.Field), width)...)
+		for _, part := range wrap(Escape(row.Values), width-gap-1) {
+			lines = append(lines, strings.Repeat(" ", gap)+part)
+		}
+	}
+	return lines
+}
+
+func (p *page) changes(indent, labelWidth int, changes []change.FieldChange) {
+	p.lines(indent, "Changes", labelWidth, p.palette.plain, changeLines(changes, p.room(indent+labelWidth)))
+}
+
+// fixInLines is a fix as plain text, for formats without a layout.
+func fixInLines(f report.Fix) string {
+	lines := []string{f.Summary}
+	if f.Safer != "" {
+		lines = []string{f.Safer, "Instead: " + f.Summary}
+	}
+	for _, row := range ChangeRows(f.Changes) {
+		lines = append(lines, "Changes "+row.Field+": "+row.Values)
+	}
+	lines = append(lines, warning("", f.Caution))
+	for _, step := range StepsOf(f) {
+		if step.Label != "" {
+			lines = append(lines, step.Label+": "+step.Text)
+		}
+		lines = append(lines, step.Command, strings.TrimSuffix(step.YAML, "\n"))
+	}
+	return strings.Join(slices.DeleteFunc(lines, func(line string) bool { return line == "" }), "\n")
+}
+
+// FixOf is a remedy in the form of an answer's fix.
+func FixOf(m report.Remedy) report.Fix {
+	return report.Fix{Summary: m.Summary, NoChange: m.NoChange, Command: m.Command, Changes: m.Changes, Steps: m.Procedure, Caution: m.Caution, Check: m.Check, Undo: m.Undo}
+}

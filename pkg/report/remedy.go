@@ -1,0 +1,15 @@
+package report
+
+// Step is one step of a fix that its commands alone do not complete. It has either Command or Manual.
+type Step struct {
+	Command string `json:"command,omitempty"`
+	// Manual is what to do by hand, and YAML what to paste for it.
+	Manual string `json:"manual,omitempty"`
+	YAML   string `json:"yaml,omitempty"`
+}
+
+// Instead is a remedy that is offered as an alternative to the fix. Its summary must stand alone.
+func Instead(summary string) Remedy { return Remedy{Summary: summary, Alternative: true} }
+
+// NoChange is the conclusion that nothing has to be changed.
+func NoChange(summary string) Remedy { return Remedy{Summary: summary, NoChange: true} }
