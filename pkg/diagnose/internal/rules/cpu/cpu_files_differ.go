@@ -85,7 +85,7 @@ func (c *Pod) usesBeyondLimit() []report.Finding {
 
 // resized reports whether a container that runs has another CPU limit than its spec, as while a resize is on its way.
 func resized(k facts.Container) bool {
-	return k.Status.Resources != nil && k.Status.Resources.Limits.Cpu().Cmp(*k.Resources.Limits.Cpu()) != 0
+	return k.Status != nil && k.Status.Resources != nil && k.Status.Resources.Limits.Cpu().Cmp(*k.Resources.Limits.Cpu()) != 0
 }
 
 // limitsNotEnforced reports containers on cgroup v1 whose quota is not their CPU limit, beyond what rounding explains.
