@@ -10,7 +10,7 @@ rules:
   verbs: [get, list]
 # Not needed with --no-inspect.
 - apiGroups: [""]
-  resources: [pods/log]
+  resources: [pods/log, configmaps]
   verbs: [get]
 - apiGroups: [""]
   resources: [nodes]
@@ -39,7 +39,7 @@ rules:
   verbs: [list]
 - apiGroups: [autoscaling.k8s.io]
   resources: [verticalpodautoscalers]
-  verbs: [get]
+  verbs: [list]
 - apiGroups: [""]
   resources: [nodes/proxy]
   verbs: [get]

@@ -65,11 +65,15 @@ func filter(name string, value any, parent map[string]any, program *settings) an
 		path, _, _ := strings.Cut(text, "?")
 		return path
 	case name == "sizing" && isList:
-		return append(sizing(list), program.flags(list)...)
+		return append(sizing(list, ""), program.flags(list)...)
+	case name == "sizing-args" && isList:
+		return append(sizing(list, programOf(parent)), program.flags(list)...)
 	case (name == "env" || name == "sizing-env") && isList:
 		return redactEnv(list, program, name == "env")
 	case name == "writers" && isList:
 		return specWriters(list)
+	case name == "settings":
+		return redactConfigMapData(value)
 	case name == "topology":
 		return redactAttributes(value)
 	case name == "annotations":

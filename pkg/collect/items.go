@@ -84,6 +84,8 @@ var kinds = map[string]metav1.TypeMeta{
 	"persistentvolumeclaims": {APIVersion: "v1", Kind: "PersistentVolumeClaim"},
 	"poddisruptionbudgets":   {APIVersion: "policy/v1", Kind: "PodDisruptionBudget"},
 	"replicationcontrollers": {APIVersion: "v1", Kind: "ReplicationController"},
+	"configmaps":             {APIVersion: "v1", Kind: "ConfigMap"},
+	vpas:                     {APIVersion: "autoscaling.k8s.io/v1", Kind: "VerticalPodAutoscaler"},
 	"limitranges":            {APIVersion: "v1", Kind: "LimitRange"},
 	"resourcequotas":         {APIVersion: "v1", Kind: "ResourceQuota"},
 	resourceClaims:           {APIVersion: "resource.k8s.io/v1", Kind: "ResourceClaim"},

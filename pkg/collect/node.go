@@ -121,6 +121,7 @@ func (c *collector) node(ctx context.Context, name string, object nodeObject) {
 		silent = nil
 	}
 	c.readLogs(ctx, name, silent)
+	c.readConfigMaps(ctx, name)
 	if len(metrics) > 0 {
 		c.skipSecondSample(name, configz, metrics, received)
 	}

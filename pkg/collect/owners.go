@@ -3,6 +3,7 @@ package collect
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"net/url"
 	"strings"
@@ -23,21 +24,27 @@ func (c *collector) owners(ctx context.Context, pod *metav1.ObjectMeta) {
 	}
 }
 
-// vpaOf reads in the background the VerticalPodAutoscaler that has set a pod's resources. One that was deleted is no gap.
+const vpas = "verticalpodautoscalers"
+
+// vpaOf lists in the background the VerticalPodAutoscalers of a pod's namespace. A cluster without them denies that to most users,
+// so a failure is a gap only for a pod that one has updated. That one is then requested by name, which needs only get.
 func (c *collector) vpaOf(ctx context.Context, pod *metav1.ObjectMeta) {
-	const resource = "verticalpodautoscalers"
 	name, _ := workload.VPAUpdates(pod)
-	path := "/apis/autoscaling.k8s.io/v1/namespaces/" + url.PathEscape(pod.Namespace) + "/" + resource + "/" + url.PathEscape(name)
-	if name == "" || segments(pod.Namespace, name) != nil || !c.first(path) {
+	updated := name != "" || pod.Annotations["vpaInPlaceUpdated"] != ""
+	path := "/apis/autoscaling.k8s.io/v1/namespaces/" + url.PathEscape(pod.Namespace) + "/" + vpas
+	if metav1.GetControllerOfNoCopy(pod) == nil || segments(pod.Namespace) != nil || !c.first(fmt.Sprint(path, name, updated)) {
 		return
 	}
 	c.work.Go(func() {
-		data, err := c.client.get(ctx, path, nil)
-		if err == nil {
-			err = c.keepAsked(resource, types.NamespacedName{Namespace: pod.Namespace, Name: name}, data)
+		err := c.list(ctx, vpas, path, nil, own)
+		if err != nil && name != "" && segments(name) == nil {
+			var data []byte
+			if data, err = c.client.get(ctx, path+"/"+url.PathEscape(name), nil); err == nil {
+				err = c.keepAsked(vpas, types.NamespacedName{Namespace: pod.Namespace, Name: name}, data)
+			}
 		}
-		if err != nil && !hasStatus(err, http.StatusNotFound) {
-			c.gap("cluster/"+resource+".json", err, "get "+resource+".autoscaling.k8s.io in namespace "+pod.Namespace)
+		if err != nil && updated && !hasStatus(err, http.StatusNotFound) {
+			c.gap("cluster/"+vpas+".json", err, "list "+vpas+".autoscaling.k8s.io in namespace "+pod.Namespace)
 		}
 	})
 }

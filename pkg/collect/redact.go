@@ -35,6 +35,9 @@ func redact(data []byte, resource string, as rank) (object json.RawMessage, key 
 	if err != nil {
 		return nil, "", err
 	}
+	if as == own {
+		locateArguments(o, func([]any, string) bool { return true })
+	}
 	return redactObject(o, resource, as)
 }
 
@@ -118,17 +121,18 @@ func redactVariable(v map[string]any) {
 	v["value"] = strings.Join(kept, " ")
 }
 
-// sizing keeps the known programs and the sizing flags among arguments, and the place of a jar, main class or script.
-func sizing(arguments []any) []any {
-	texts := make([]string, len(arguments))
-	for i, argument := range arguments {
-		texts[i], _ = argument.(string)
-	}
+// sizing keeps the known programs and the sizing flags among a container's command or args, their locations, and the place of a
+// jar, main class or script. of is the program that they go to, if that is known.
+func sizing(arguments []any, of string) []any {
+	texts := textsOf(arguments)
 	all := strings.Join(texts, " ")
-	command, words := program.Reduce(texts...)
+	command, words := program.ReduceFor(of, texts...)
 	words = append(words, otherJVMOptions(all)...)
-	if m := workerOption().FindStringSubmatch(all); m != nil && len(command.Programs) == 0 {
+	if m := workerOption().FindStringSubmatch(all); m != nil && len(command.Programs) == 0 && !slices.ContainsFunc(command.Flags, isWorkers) {
 		words = append(words, "-w"+m[1])
+	}
+	for _, l := range program.Locations(texts) {
+		words = append(words, l.String())
 	}
 	kept := []any{}
 	for _, word := range words {
@@ -136,6 +140,8 @@ func sizing(arguments []any) []any {
 	}
 	return kept
 }
+
+func isWorkers(f program.Flag) bool { return f.Role == program.Workers }
 
 // otherJVMOptions are switches and numbers that the runtime table does not list, such as the choice of a collector.
 func otherJVMOptions(text string) []string {

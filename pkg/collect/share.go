@@ -111,6 +111,9 @@ func redactItem(item json.RawMessage, resource string, asked func(string) bool) 
 	if isNeighbour(o, resource, asked) {
 		as = ofNode
 	}
+	if as == own {
+		locateArguments(o, isUnredacted)
+	}
 	object, _, _ := redactObject(o, resource, as)
 	return intake.Mask(object) // the fields that are kept whole
 }

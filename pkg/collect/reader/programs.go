@@ -82,6 +82,9 @@ func allowlist() string {
 				continue
 			}
 			set("forms", forms[s.Form], append([]string{s.Name}, s.Aliases...)...)
+			if s.Form == program.Joined {
+				set("joined", "", append([]string{s.Name}, s.Aliases...)...)
+			}
 			set("words", "", s.Words...)
 			for _, name := range slices.Sorted(maps.Keys(s.Short)) {
 				set("shorts", "", name+s.Short[name])

@@ -1,5 +1,5 @@
 # Reduces command lines, as head prints them, to known programs and sizing flags.
-# Package reader defines the allowlist: programs, launchers, forms, shorts, words, number, longest and main.
+# Package reader defines the allowlist: programs, launchers, forms, joined, shorts, words, number, longest and main.
 # Arguments are separated by \001.
 function allowed(value) {
 	return (value in words) || length(value) <= longest && value ~ number
@@ -16,6 +16,11 @@ function advance(word, named) {
 	else if (index(valued, " " word " ")) skip = 1
 	else if (!named && word ~ "^[A-Za-z0-9_./]" && !index(word, "=")) past = 1
 }
+# prefix is the length of the name that a word starts with, if the value follows that name directly.
+function prefix(word, name) {
+	for (name in joined) if (index(word, name) == 1) return length(name)
+	return 0
+}
 # reduce returns whether the word names a program.
 function reduce(word, following, at, name, value) {
 	if (word ~ /^[|&]/) program = "" # its short options end with its command
@@ -26,8 +31,8 @@ function reduce(word, following, at, name, value) {
 		if (forms[name] == "switch") {
 			if (!at) keep(name)
 		} else if (allowed(value)) keep(name "=" value)
-	} else if ((substr(word, 1, 4) in forms) && forms[substr(word, 1, 4)] == "joined") {
-		if (allowed(substr(word, 5))) keep(word)
+	} else if (prefix(word)) {
+		if (allowed(substr(word, prefix(word) + 1))) keep(word)
 	} else if ((program substr(word, 1, 2)) in shorts) {
 		value = length(word) > 2 ? substr(word, 3) : following
 		if (allowed(value)) keep(substr(word, 1, 2) value)

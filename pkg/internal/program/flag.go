@@ -150,13 +150,16 @@ func (c Command) Words() []string {
 const maxFlags = 64
 
 // Parse reduces arguments to known programs and allowlisted flags. An argument may be a shell command or a whole /proc/PID/cmdline.
-func Parse(arguments ...string) Command { return parse(split(arguments), map[Name]*position{}) }
+func Parse(arguments ...string) Command { return parse("", split(arguments), map[Name]*position{}) }
 
 // Reduce is what a bundle keeps of a container's command or args. The two lists are reduced apart, so each keeps a [Main] that
 // may matter when they are parsed together.
-func Reduce(arguments ...string) (Command, []string) {
+func Reduce(arguments ...string) (Command, []string) { return ReduceFor("", arguments...) }
+
+// ReduceFor is [Reduce] for the arguments of a known program, whose short options they may have.
+func ReduceFor(program string, arguments ...string) (Command, []string) {
 	words := split(arguments)
-	c := parse(words, map[Name]*position{})
+	c := parse(program, words, map[Name]*position{})
 	if c.HasMain && len(c.Ignored) == 0 {
 		return c, append(c.Words(), Main)
 	}
@@ -167,17 +170,30 @@ func Reduce(arguments ...string) (Command, []string) {
 				positions[r.Name] = &position{valueOptions: r.Launcher.ValueOptions}
 			}
 		}
-		return c, parse(words, positions).Words()
+		return c, parse(program, words, positions).Words()
 	}
 	return c, c.Words()
+}
+
+// ProgramOf is the program that a container's args go to: the last that its command names, or without a command, that of its image.
+func ProgramOf(image string, command []string) string {
+	if command != nil {
+		if named := Parse(command...).Programs; len(named) > 0 {
+			return named[len(named)-1]
+		}
+		return ""
+	}
+	if r, _ := OfImage(image); len(r.Programs) > 0 && r.HasImage(image) {
+		return r.Programs[0]
+	}
+	return ""
 }
 
 // Launches reports whether a program is the executable of a [Launcher].
 func Launches(program string) bool { return RowOf(program).Launcher != nil }
 
-func parse(words []word, positions map[Name]*position) Command {
+func parse(program string, words []word, positions map[Name]*position) Command {
 	var c Command
-	program := ""
 	for i, w := range words {
 		// A short option of the next command may be a password: pigz -d dump.gz | mysql -p1234.
 		if w.newCommand || w.text[0] == '|' || w.text[0] == '&' {
@@ -186,6 +202,9 @@ func parse(words []word, positions map[Name]*position) Command {
 		next := ""
 		if i+1 < len(words) {
 			next = words[i+1].text
+		}
+		if w.text[0] == locationMark {
+			continue
 		}
 		f, isFlag := parseFlag(program, w.text, next)
 		runtime, name, isProgram := Recognize(w.text)
@@ -226,8 +245,10 @@ func parseFlag(program, word, next string) (Flag, bool) {
 		}
 		return f.with(value)
 	}
-	if f, ok := spellings()[word[:min(len(word), len("-Xmx"))]]; ok && f.Form == Joined {
-		return f.with(word[len(f.Name):])
+	for _, name := range loaded().joined {
+		if value, ok := strings.CutPrefix(word, name); ok {
+			return spellings()[name].with(value)
+		}
 	}
 	if f, ok := spellings()[program+" "+word[:min(len(word), 2)]]; ok {
 		if value = word[2:]; value == "" {

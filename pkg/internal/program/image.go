@@ -18,9 +18,12 @@ func SplitImage(image string) (repository, tag string) {
 }
 
 // HasImage reports whether an image's repository ends with one of the row's.
-func (r Runtime) HasImage(image string) bool {
+func (r Runtime) HasImage(image string) bool { return IsImage(image, r.Images) }
+
+// IsImage reports whether an image's repository has one of these ends.
+func IsImage(image string, ends []string) bool {
 	repository, _ := SplitImage(image)
-	return slices.ContainsFunc(r.Images, func(end string) bool { return strings.HasSuffix("/"+repository, "/"+strings.TrimPrefix(end, "*")) })
+	return slices.ContainsFunc(ends, func(end string) bool { return strings.HasSuffix("/"+repository, "/"+strings.TrimPrefix(end, "*")) })
 }
 
 // accessory matches the names of programs that are named after another and work with it.

@@ -102,6 +102,9 @@ func TestTable(t *testing.T) {
 			if s.Role == "" || !slices.Contains([]Form{Option, Assigned, Joined, Switch, Variable, Key}, s.Form) {
 				t.Errorf("%s: role %q, form %q", s.Name, s.Role, s.Form)
 			}
+			if !slices.Contains([]Verification{Run, Checked, Unchecked}, s.Verified) || !slices.Contains([]AtCap{"", Evicts, Spills, Collects, Waits, Refuses}, s.AtCap) {
+				t.Errorf("%s: verified %q, at its cap %q", s.Name, s.Verified, s.AtCap)
+			}
 			for _, name := range s.Companions {
 				if _, ok := Named(name); !ok {
 					t.Errorf("%s: unknown companion %s", s.Name, name)
@@ -129,6 +132,9 @@ func checkRow(t *testing.T, r Runtime) {
 		}
 	}
 	for _, s := range []Sizer{r.Memory, r.AtStart, r.CPU} {
+		if givesValue := s.Verified.Confirmed() && s.Share+s.Count > 0; givesValue && s.AtCap == "" {
+			t.Errorf("%s: %s does not say what happens at its cap", r.Name, s.Name)
+		}
 		follows := slices.Contains([]Follows{"", Fixed, Unbounded, NodeMemory, NodeCPUs, OpenFiles, Limit}, s.Follows)
 		if s.Name != "" && (s.Role == "" || !follows || s.Follows == Fixed && s.Default == "" || s.Share > 90 || s.Share > 0 && s.Unit == 0 && s.Each == 0) {
 			t.Errorf("%s: %+v", r.Name, s)

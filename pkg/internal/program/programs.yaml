@@ -1,14 +1,15 @@
 # One row for each runtime or program. The fields are those of Runtime and Setting in runtime.go, and of Sizer in sizer.go.
-# The settings and options are also the allowlist for command lines and environment variables, except those of form Key.
+# The settings and options are also the allowlist for command lines and environment variables, except those of form Key,
+# and for the files in mounted ConfigMaps. A row without `verified` is unchecked: a fix names its setting, but gives no value.
 # After a change, `go test ./pkg/internal/program -update` rewrites docs/reference/programs.md.
 
 # The row without a name has the settings that several programs share.
 - settings:
-  - {name: --workers, role: Workers, programs: [gunicorn, uvicorn, hypercorn, puma], short: {gunicorn: -w, hypercorn: -w, puma: -w}}
+  - {name: --workers, role: Workers, verified: Checked, programs: [gunicorn, uvicorn, hypercorn, puma], short: {gunicorn: -w, hypercorn: -w, puma: -w}}
   - {name: --processes, role: Workers, programs: [uwsgi], short: {uwsgi: -p}}
-  - {name: --concurrency, role: Workers, programs: [celery, celeryd], short: {celery: -c}}
+  - {name: --concurrency, role: Workers, verified: Checked, programs: [celery, celeryd], short: {celery: -c}}
   - {name: --jobs, role: Workers, programs: [make, cargo], short: {make: -j, cargo: -j}}
-  - {name: WEB_CONCURRENCY, role: Workers, form: Variable}
+  - {name: WEB_CONCURRENCY, role: Workers, verified: Checked, form: Variable}
   - {name: --threads, role: Threads, short: {xz: -T, zstd: -T, memcached: -t}}
   - {name: TOKIO_WORKER_THREADS, role: Threads, form: Variable, computes: true}
   - {name: RAYON_NUM_THREADS, role: Threads, form: Variable, computes: true}
@@ -16,6 +17,7 @@
 # Languages and their runtimes
 
 - name: JVM
+  verified: Checked
   programs: [java]
   language: true
   images: ["*openjdk", "*java", "*jdk", "*jre", "*temurin", corretto, amazoncorretto, ibm-semeru-runtimes, sapmachine, jetty, wildfly, jenkins]
@@ -30,27 +32,28 @@
     valueOptions: [-cp, -classpath, --class-path, -p, --module-path, --upgrade-module-path, --add-modules, --limit-modules, --add-exports,
       --add-opens, --add-reads, --patch-module, --enable-native-access, --source]
   options:
-  - {name: JAVA_TOOL_OPTIONS, tested: true, logged: JVMOptionsPickedUp}
-  - {name: JDK_JAVA_OPTIONS, tested: true}
-  - {name: JAVA_OPTS, script: true, tested: true}
-  - {name: JAVA_OPTIONS, script: true, tested: true}
-  - {name: JVM_OPTS, script: true, tested: true}
-  - {name: CATALINA_OPTS, script: true}
-  - {name: _JAVA_OPTIONS, overrides: true, tested: true, logged: JVMOverridePickedUp}
+  - {name: JAVA_TOOL_OPTIONS, verified: Run, logged: JVMOptionsPickedUp}
+  - {name: JDK_JAVA_OPTIONS, verified: Run}
+  - {name: JAVA_OPTS, script: true, verified: Run}
+  - {name: JAVA_OPTIONS, script: true, verified: Run}
+  - {name: JVM_OPTS, script: true, verified: Run}
+  - {name: CATALINA_OPTS, script: true, verified: Unchecked}
+  - {name: JAVA_OPTS_APPEND, script: true}
+  - {name: _JAVA_OPTIONS, overrides: true, verified: Run, logged: JVMOverridePickedUp}
   settings:
-  - {name: -Xmx, role: HeapMax, form: Joined, unit: 1, suffix: m, minimum: 2Mi, companions: [-Xms], tested: true}
+  - {name: -Xmx, role: HeapMax, form: Joined, unit: 1, suffix: m, minimum: 2Mi, companions: [-Xms], verified: Run}
   - {name: "-XX:MaxHeapSize", role: HeapMax, form: Assigned, unit: 1, suffix: m}
   - {name: "-XX:MaxRAMPercentage", role: HeapPercent, form: Assigned}
   - {name: "-XX:MaxRAMFraction", role: HeapFraction, form: Assigned}
   - {name: "-XX:MinRAMPercentage", role: SmallHeapPercent, form: Assigned}
-  - {name: -Xms, role: HeapInitial, form: Joined, unit: 1, suffix: m, tested: true}
+  - {name: -Xms, role: HeapInitial, form: Joined, unit: 1, suffix: m, verified: Run}
   - {name: "-XX:InitialHeapSize", role: HeapInitial, form: Assigned, unit: 1, suffix: m}
   - {name: "-XX:InitialRAMPercentage", role: HeapInitialPercent, form: Assigned}
   - {name: -Xmn, role: YoungHeap, form: Joined, unit: 1, suffix: m}
   - {name: -Xss, role: Stack, form: Joined, unit: 1, suffix: m}
   - {name: "-XX:MaxRAM", role: VisibleMemory, form: Assigned, unit: 1, suffix: m}
-  - {name: "-XX:MaxDirectMemorySize", role: DirectMemory, form: Assigned, unit: 1, suffix: m, tested: true}
-  - {name: "-XX:MaxMetaspaceSize", role: Metaspace, form: Assigned, unit: 1, suffix: m, tested: true}
+  - {name: "-XX:MaxDirectMemorySize", role: DirectMemory, form: Assigned, unit: 1, suffix: m, verified: Run}
+  - {name: "-XX:MaxMetaspaceSize", role: Metaspace, form: Assigned, unit: 1, suffix: m, verified: Run}
   - {name: "-XX:ReservedCodeCacheSize", role: CodeCache, form: Assigned, unit: 1, suffix: m}
   - {name: "-XX:+AlwaysPreTouch", role: PreTouch, form: Switch}
   - {name: "-XX:-UseContainerSupport", role: IgnoresLimits, form: Switch}
@@ -62,6 +65,7 @@
   cpu: {name: "-XX:ActiveProcessorCount", follows: Limit, how: "shrink the application's thread pools (-XX:ActiveProcessorCount sizes only the default ones)"}
 
 - name: Go
+  verified: Checked
   language: true
   images: [golang]
   offHeap: C libraries, memory-mapped files and tmpfs
@@ -69,16 +73,17 @@
   versions: "GOMEMLIMIT: 1.19 or later. GOMAXPROCS follows the CPU limit, with a minimum of 2, only if go.mod says 1.25 or later"
   docs: https://pkg.go.dev/runtime#hdr-Environment_Variables
   settings:
-  - {name: GOMEMLIMIT, role: HeapMax, form: Variable, unit: 1, suffix: MiB, suffixes: [B, KiB, MiB, GiB, TiB], words: ["off"], tested: true}
+  - {name: GOMEMLIMIT, role: HeapMax, form: Variable, unit: 1, suffix: MiB, suffixes: [B, KiB, MiB, GiB, TiB], words: ["off"], verified: Run}
   - {name: GOGC, role: GCPercent, form: Variable, words: ["off"]}
-  - {name: GOMAXPROCS, role: CPUs, form: Variable, computes: true, tested: true}
+  - {name: GOMAXPROCS, role: CPUs, form: Variable, computes: true, verified: Run}
   memory: {name: GOMEMLIMIT, follows: Unbounded}
   cpu: {name: GOMAXPROCS, follows: NodeCPUs}
 
 - name: Node.js
+  verified: Checked
   language: true
   images: [node, nodejs]
-  programs: [node, nodejs, node-MainThread]
+  programs: [node, nodejs, node-MainThread, MainThread, next-server]
   bounded: true
   offHeap: buffers, the young generation and native modules
   profiler: a heap snapshot
@@ -92,9 +97,9 @@
       --report-signal, --heapsnapshot-signal, --heapsnapshot-near-heap-limit, --heap-prof-dir, --cpu-prof-dir, --icu-data-dir,
       --openssl-config, --tls-cipher-list, --v8-pool-size, --allow-fs-read, --allow-fs-write, --watch-path]
   options:
-  - {name: NODE_OPTIONS, tested: true}
+  - {name: NODE_OPTIONS, verified: Run}
   settings:
-  - {name: --max-old-space-size, role: HeapMax, form: Assigned, unit: 1Mi, aliases: [--max_old_space_size], tested: true}
+  - {name: --max-old-space-size, role: HeapMax, form: Assigned, unit: 1Mi, aliases: [--max_old_space_size], verified: Run}
   - {name: --max-old-space-size-percentage, role: HeapPercent, form: Assigned}
   - {name: --max-semi-space-size, role: YoungHeap, form: Assigned, unit: 1Mi, aliases: [--max_semi_space_size]}
   - {name: UV_THREADPOOL_SIZE, role: Threads, form: Variable}
@@ -140,6 +145,7 @@
   docs: https://guides.rubyonrails.org/tuning_performance_for_deployment.html
 
 - name: PHP
+  verified: Checked
   language: true
   images: [php]
   programs: [php]
@@ -147,16 +153,16 @@
   argument: -d NAME=VALUE
   file: {name: php.ini, syntax: NAME = VALUE}
   settings:
-  - {name: memory_limit, role: ScriptMemory, form: Key, unit: 1, suffix: M, minimum: 2Mi}
+  - {name: memory_limit, role: ScriptMemory, form: Key, unit: 1, suffix: M, minimum: 2Mi, atCap: Refuses, risk: A script that needs more than memory_limit fails.}
   docs: https://www.php.net/manual/en/ini.core.php#ini.memory-limit
-  memory: {name: memory_limit, follows: Fixed, default: 128M, share: 75, risk: A script that needs more then fails.}
+  memory: {name: memory_limit, follows: Fixed, default: 128M, share: 75}
 
 - name: Erlang VM
   programs: [beam.smp]
   images: [erlang, elixir]
   versions: follows the CPU limit since OTP 23
   docs: https://www.erlang.org/doc/apps/erts/erl_cmd.html
-  atStart: {name: ERL_MAX_PORTS, role: Connections, form: Variable, follows: OpenFiles, count: 65536}
+  atStart: {name: ERL_MAX_PORTS, role: Connections, form: Variable, atCap: Waits, follows: OpenFiles, count: 65536}
   cpu: {name: +S, role: Threads, form: Key, follows: Limit, default: a scheduler for each CPU, how: "set '+S VALUE:VALUE' in ERL_FLAGS"}
 
 - name: OpenMP
@@ -171,6 +177,7 @@
 # Databases and search
 
 - name: PostgreSQL
+  verified: Checked
   images: ["*postgres", "*postgresql", "*timescaledb", "*postgis", spilo]
   programs: [postgres, postmaster]
   bounded: true
@@ -180,8 +187,8 @@
   versions: 10 or later; shared_buffers is anonymous shared memory, 128MB by default, and parallel queries use /dev/shm
   docs: https://www.postgresql.org/docs/current/runtime-config-resource.html
   settings:
-  - {name: shared_buffers, role: SharedBuffers, form: Assigned, unit: 8Ki, suffix: MB, minimum: 128Ki, aliases: [--shared_buffers, --shared-buffers, -cshared_buffers]}
-  - {name: work_mem, role: WorkMemory, form: Assigned, unit: 1Ki, suffix: MB, minimum: 64Ki, aliases: [--work_mem, --work-mem, -cwork_mem]}
+  - {name: shared_buffers, role: SharedBuffers, atCap: Evicts, form: Assigned, unit: 8Ki, suffix: MB, minimum: 128Ki, aliases: [--shared_buffers, --shared-buffers, -cshared_buffers]}
+  - {name: work_mem, role: WorkMemory, atCap: Spills, form: Assigned, unit: 1Ki, suffix: MB, minimum: 64Ki, aliases: [--work_mem, --work-mem, -cwork_mem]}
   - {name: maintenance_work_mem, role: MaintenanceMemory, form: Assigned, unit: 1Ki, suffix: MB, aliases: [--maintenance_work_mem, --maintenance-work-mem, -cmaintenance_work_mem]}
   - {name: max_connections, role: Connections, form: Assigned, aliases: [--max_connections, --max-connections, -cmax_connections]}
   - name: max_parallel_workers_per_gather
@@ -192,16 +199,19 @@
   cpu: {name: max_parallel_workers_per_gather, follows: Fixed, default: "2"}
 
 - name: MySQL
+  verified: Checked
   images: ["*mysql", percona]
   programs: [mysqld]
   bounded: true
   file: {name: my.cnf, syntax: NAME = VALUE}
   docs: https://dev.mysql.com/doc/refman/8.4/en/innodb-parameters.html#sysvar_innodb_buffer_pool_size
   settings:
-  - {name: --innodb-buffer-pool-size, key: innodb_buffer_pool_size, role: CacheMax, unit: 1, suffix: M, minimum: 5Mi, aliases: [--innodb_buffer_pool_size]}
+  - {name: --innodb-buffer-pool-size, key: innodb_buffer_pool_size, role: CacheMax, atCap: Evicts, unit: 1, suffix: M, minimum: 5Mi, aliases: [--innodb_buffer_pool_size]}
   memory: {name: --innodb-buffer-pool-size, follows: Fixed, default: 128M, share: 50}
+  atStart: {name: nofile, role: Connections, form: Key, atCap: Waits, follows: OpenFiles, until: "8", count: 65536, how: "run 'ulimit -n VALUE' before the entrypoint"}
 
 - name: MariaDB
+  verified: Checked
   runsOn: MySQL
   programs: [mariadbd]
   images: ["*mariadb"]
@@ -213,7 +223,7 @@
   bounded: true
   docs: https://www.mongodb.com/docs/manual/reference/program/mongod/
   settings:
-  - {name: --wiredTigerCacheSizeGB, role: CacheMax, unit: 1Gi, minimum: 256Mi}
+  - {name: --wiredTigerCacheSizeGB, role: CacheMax, atCap: Evicts, unit: 1Gi, minimum: 256Mi}
   versions: older releases do not read the limit on cgroup v2
   memory: {name: --wiredTigerCacheSizeGB, follows: Limit, default: half of the memory above 1Gi, share: 25}
 
@@ -223,18 +233,19 @@
   bounded: true
   docs: https://learn.microsoft.com/sql/linux/sql-server-linux-configure-environment-variables
   settings:
-  - {name: MSSQL_MEMORY_LIMIT_MB, role: CacheMax, form: Variable, unit: 1Mi, minimum: 2Gi}
+  - {name: MSSQL_MEMORY_LIMIT_MB, role: CacheMax, atCap: Evicts, form: Variable, unit: 1Mi, minimum: 2Gi}
   versions: on cgroup v2, it reads the limit since 2022 CU20
   memory: {name: MSSQL_MEMORY_LIMIT_MB, follows: Limit, default: 80%, since: "2022", share: 75}
 
 - name: ClickHouse
+  verified: Checked
   programs: [clickhouse-server, clickhouse]
   images: [clickhouse-server, clickhouse]
   bounded: true
   file: {name: config.xml, syntax: <NAME>VALUE</NAME>, only: true}
   versions: older releases do not read the limit on cgroup v2
   docs: https://clickhouse.com/docs/operations/server-configuration-parameters/settings
-  memory: {name: max_server_memory_usage, role: MemoryMax, form: Key, unit: 1, follows: Limit, default: 90%, share: 75, risk: Queries that need more memory then fail.}
+  memory: {name: max_server_memory_usage, role: MemoryMax, atCap: Refuses, form: Key, unit: 1, follows: Limit, default: 90%, share: 75, risk: Queries that need more memory then fail.}
 
 - name: CockroachDB
   runsOn: Go
@@ -242,7 +253,7 @@
   images: [cockroach]
   bounded: true
   docs: https://www.cockroachlabs.com/docs/stable/cockroach-start
-  memory: {name: --cache, role: CacheMax, form: Key, unit: 1, suffix: MiB, share: 25}
+  memory: {name: --cache, role: CacheMax, programs: [cockroach], atCap: Evicts, unit: 1, suffix: MiB, share: 25}
 
 - name: etcd
   runsOn: Go
@@ -251,6 +262,7 @@
   docs: https://etcd.io/docs/latest/op-guide/hardware/
 
 - name: Cassandra
+  verified: Checked
   runsOn: JVM
   programs: [org.apache.cassandra.service.CassandraDaemon]
   images: [cassandra]
@@ -259,6 +271,7 @@
     risk: "With the CMS collector, also set HEAP_NEWSIZE, or Cassandra does not start."}
 
 - name: Elasticsearch
+  verified: Checked
   runsOn: JVM
   programs: [org.elasticsearch.bootstrap.Elasticsearch]
   images: [elasticsearch]
@@ -268,18 +281,25 @@
   docs: https://www.elastic.co/docs/reference/elasticsearch/jvm-settings
   options:
   - {name: ES_JAVA_OPTS, script: true}
-  memory: {name: -Xmx, follows: Limit}
+  settings:
+  - {name: ELASTICSEARCH_HEAP_SIZE, role: HeapMax, form: Variable, unit: 1, suffix: m, script: true, images: [bitnami/elasticsearch, bitnamilegacy/elasticsearch]}
+  memory: {name: -Xmx, follows: Limit, default: 50%, share: 50, maximum: 26Gi}
 
 - name: OpenSearch
+  verified: Checked
   runsOn: JVM
   programs: [org.opensearch.bootstrap.OpenSearch]
   images: [opensearch]
+  equalCompanions: true
   docs: https://docs.opensearch.org/latest/install-and-configure/install-opensearch/index/
   options:
   - {name: OPENSEARCH_JAVA_OPTS, script: true}
-  memory: {name: -Xmx, follows: Fixed, default: 1g}
+  settings:
+  - {name: OPENSEARCH_HEAP_SIZE, role: HeapMax, form: Variable, unit: 1, suffix: m, script: true, images: [bitnami/opensearch, bitnamilegacy/opensearch], verified: Unchecked}
+  memory: {name: -Xmx, follows: Fixed, default: 1g, share: 50, maximum: 26Gi}
 
 - name: Solr
+  verified: Checked
   runsOn: JVM
   images: [solr]
   docs: https://solr.apache.org/guide/solr/latest/deployment-guide/jvm-settings.html
@@ -297,15 +317,17 @@
   memory: {name: NEO4J_server_memory_heap_max__size}
 
 - name: MinIO
+  verified: Checked
   runsOn: Go
   programs: [minio]
   images: [minio]
   docs: https://github.com/minio/minio/blob/master/docs/throttle/README.md
-  memory: {name: MINIO_API_REQUESTS_MAX, role: Connections, form: Variable, follows: Limit}
+  memory: {name: MINIO_API_REQUESTS_MAX, role: Connections, atCap: Refuses, form: Variable, follows: Limit}
 
 # Caches
 
 - name: Redis
+  verified: Checked
   images: ["*redis", "*valkey", "*keydb"]
   programs: [redis-server, valkey-server, keydb-server, redis-rdb-bgsav, redis-aof-rewri]
   retitles: true
@@ -316,52 +338,60 @@
   versions: 4 or later, and Valkey; by default maxmemory is unlimited and the policy is noeviction
   docs: https://redis.io/docs/latest/develop/reference/eviction/
   settings:
-  - {name: --maxmemory, role: CacheMax, unit: 1, suffix: mb, decimal: true}
+  - {name: --maxmemory, role: CacheMax, unit: 1, suffix: mb, decimal: true, atCap: Refuses, evictsWith: --maxmemory-policy,
+    risk: "At maxmemory, Redis rejects writes unless maxmemory-policy lets it delete keys."}
   - name: --maxmemory-policy
     role: EvictionPolicy
     words: [noeviction, allkeys-lru, allkeys-lfu, allkeys-random, volatile-lru, volatile-lfu, volatile-random, volatile-ttl, allkeys-lrm, volatile-lrm]
   - {name: --io-threads, role: Threads}
-  memory: {name: --maxmemory, follows: Unbounded, share: 50, risk: "At maxmemory, Redis rejects writes unless maxmemory-policy lets it delete keys."}
+  memory: {name: --maxmemory, follows: Unbounded, zeroIsUnlimited: true, share: 50}
   cpu: {name: --io-threads, follows: Fixed, default: "1"}
 
 - name: Dragonfly
+  verified: Checked
   programs: [dragonfly]
   images: [dragonfly]
   bounded: true
   docs: https://www.dragonflydb.io/docs/managing-dragonfly/flags
-  memory: {name: --maxmemory, role: MemoryMax, programs: [dragonfly], unit: 1, suffix: mb, follows: Limit, default: 80%,
+  memory: {name: --maxmemory, role: MemoryMax, atCap: Refuses, programs: [dragonfly], unit: 1, suffix: mb, follows: Limit, default: 80%,
     risk: Dragonfly does not start with less than 256Mi for each of its --proactor_threads.}
   cpu: {name: --proactor_threads, role: Threads, follows: Limit}
 
 - name: Memcached
+  verified: Checked
   programs: [memcached]
   images: ["*memcached"]
   bounded: true
   docs: https://docs.memcached.org/serverguide/configuring/
-  memory: {name: --memory-limit, role: CacheMax, programs: [memcached], short: {memcached: -m}, unit: 1Mi, minimum: 2Mi, follows: Fixed, default: "64", share: 70}
+  memory: {name: --memory-limit, role: CacheMax, atCap: Evicts, programs: [memcached], short: {memcached: -m}, unit: 1Mi, minimum: 2Mi, follows: Fixed, default: "64", share: 70}
   cpu: {name: --threads, follows: Fixed, default: "4"}
 
 - name: Varnish
+  verified: Checked
   programs: [varnishd, cache-main]
   images: [varnish]
   bounded: true
-  argument: NAME,VALUE
-  versions: the official image takes the size from VARNISH_SIZE
+  argument: -s NAMEVALUE
+  versions: the official image passes VARNISH_SIZE, and a second -s would add a store
   docs: https://varnish-cache.org/docs/trunk/reference/varnishd.html
-  memory: {name: -s malloc, role: CacheMax, form: Key, unit: 1, suffix: m, follows: Fixed, default: 100m, share: 50}
+  settings:
+  - {name: VARNISH_SIZE, role: CacheMax, atCap: Evicts, form: Variable, unit: 1, suffix: M, script: true, images: [varnish]}
+  memory: {name: "malloc,", label: -s malloc, aliases: ["-smalloc,"], role: CacheMax, atCap: Evicts, form: Joined, unit: 1, suffix: m, follows: Fixed, default: 100m, share: 50}
 
 - name: Squid
+  verified: Checked
   programs: [squid]
   images: [squid]
   bounded: true
   file: {name: squid.conf, syntax: NAME VALUE, only: true}
   docs: https://www.squid-cache.org/Doc/config/cache_mem/
-  atStart: {name: max_filedescriptors, role: Connections, form: Key, follows: OpenFiles, count: 65536}
-  memory: {name: cache_mem, role: CacheMax, form: Key, unit: 1, suffix: " MB", follows: Fixed, default: 256 MB, share: 33}
+  atStart: {name: max_filedescriptors, role: Connections, atCap: Waits, form: Key, follows: OpenFiles, count: 65536}
+  memory: {name: cache_mem, role: CacheMax, atCap: Evicts, form: Key, unit: 1, suffix: " MB", follows: Fixed, default: 256 MB, share: 33}
 
 # Proxies and web servers
 
 - name: nginx
+  verified: Checked
   images: ["*nginx"]
   programs: [nginx]
   retitles: true
@@ -375,6 +405,7 @@
   cpu: {name: worker_processes, follows: NodeCPUs, default: auto in the official image}
 
 - name: ingress-nginx
+  verified: Checked
   runsOn: nginx
   beside: [nginx-ingress-c]
   images: [ingress-nginx/controller, ingress-nginx/controller-chroot, nginx-ingress-controller]
@@ -383,11 +414,12 @@
   docs: https://kubernetes.github.io/ingress-nginx/user-guide/nginx-configuration/configmap/#worker-processes
   settings:
   - {name: worker-processes, role: Workers, form: Key}
-  versions: recent releases read the CPU limit, if there is one
-  memory: {name: worker-processes, follows: NodeCPUs, default: auto}
-  cpu: {name: worker-processes, follows: NodeCPUs, default: auto}
+  versions: on cgroup v1, earlier releases follow the CPU limit too
+  memory: {name: worker-processes, follows: Limit, default: auto, since: "1.12"}
+  cpu: {name: worker-processes, follows: Limit, default: auto, since: "1.12"}
 
 - name: Kong
+  verified: Checked
   runsOn: nginx
   images: [kong, kong-gateway]
   docs: https://developer.konghq.com/gateway/configuration/
@@ -395,23 +427,35 @@
   cpu: {name: KONG_NGINX_WORKER_PROCESSES, follows: NodeCPUs, default: auto}
 
 - name: HAProxy
+  verified: Checked
   programs: [haproxy]
   images: [haproxy]
-  file: {name: the global section of haproxy.cfg, syntax: NAME VALUE, only: true}
+  file: {name: the global section of haproxy.cfg, syntax: NAME VALUE, section: global, only: true}
   docs: https://docs.haproxy.org/3.2/configuration.html#maxconn
-  memory: {name: maxconn, role: Connections, form: Key, follows: OpenFiles, share: 25, each: 33Ki, risk: Connections beyond maxconn wait.}
+  memory: {name: maxconn, role: Connections, atCap: Waits, form: Key, follows: OpenFiles, share: 25, each: 33Ki, risk: Connections beyond maxconn wait.}
   cpu: {name: nbthread, role: Threads, form: Key, follows: NodeCPUs}
 
 - name: Envoy
+  verified: Checked
   programs: [envoy]
-  images: [envoy, proxyv2]
+  images: [envoy]
   argument: NAME VALUE
   versions: releases from 1.37 can read the CPU limit
   docs: https://www.envoyproxy.io/docs/envoy/latest/operations/cli
   memory: {name: --concurrency, role: Threads, programs: [envoy], follows: NodeCPUs}
   cpu: {name: --concurrency, follows: NodeCPUs}
 
+- name: Istio proxy
+  verified: Checked
+  runsOn: Envoy
+  beside: [pilot-agent]
+  images: [proxyv2]
+  docs: https://istio.io/latest/docs/reference/config/istio.mesh.v1alpha1/#ProxyConfig
+  memory: {name: concurrency, role: Threads, form: Key, follows: Limit, how: "lower concurrency in the pod's proxy.istio.io/config annotation"}
+  cpu: {name: concurrency, follows: Limit, how: "set 'concurrency: VALUE' in the pod's proxy.istio.io/config annotation"}
+
 - name: Apache httpd
+  verified: Checked
   programs: [httpd, apache]
   images: [httpd]
   file: {name: the MPM's configuration, syntax: NAME VALUE, only: true}
@@ -427,6 +471,7 @@
   docs: https://doc.traefik.io/traefik/
 
 - name: CoreDNS
+  verified: Checked
   runsOn: Go
   programs: [coredns]
   images: [coredns]
@@ -434,15 +479,17 @@
   docs: https://coredns.io/manual/toc/
 
 - name: PgBouncer
+  verified: Checked
   programs: [pgbouncer]
   images: [pgbouncer]
   file: {name: pgbouncer.ini, syntax: NAME = VALUE, only: true}
   docs: https://www.pgbouncer.org/config.html
-  memory: {name: max_client_conn, role: Connections, form: Key, follows: Fixed, default: "100"}
+  memory: {name: max_client_conn, role: Connections, atCap: Refuses, risk: PgBouncer rejects connections beyond max_client_conn., form: Key, follows: Fixed, default: "100"}
 
 # Brokers
 
 - name: Kafka
+  verified: Checked
   runsOn: JVM
   programs: [kafka.Kafka, org.apache.kafka.connect.cli.ConnectDistributed]
   images: [kafka, cp-kafka]
@@ -453,24 +500,30 @@
   memory: {name: -Xmx, follows: Fixed, default: 1G}
 
 - name: ZooKeeper
+  verified: Checked
   runsOn: JVM
   programs: [org.apache.zookeeper.server.quorum.QuorumPeerMain]
   images: [zookeeper]
   docs: https://zookeeper.apache.org/doc/current/zookeeperAdmin.html
-  memory: {name: ZK_SERVER_HEAP, role: HeapMax, form: Variable, unit: 1Mi, script: true, follows: Fixed, default: "1000"}
+  settings:
+  - {name: ZOO_HEAP_SIZE, role: HeapMax, form: Variable, unit: 1Mi, script: true, images: [bitnami/zookeeper, bitnamilegacy/zookeeper]}
+  memory: {name: ZK_SERVER_HEAP, role: HeapMax, form: Variable, unit: 1Mi, script: true, images: [zookeeper], follows: Fixed, default: "1000"}
 
 - name: RabbitMQ
+  verified: Checked
   runsOn: Erlang VM
   programs: [rabbitmq-server, rabbit]
   images: [rabbitmq]
   file: {name: rabbitmq.conf, syntax: NAME = VALUE}
   versions: it does not always detect the memory limit; the default is 40% before 4.0
   docs: https://www.rabbitmq.com/docs/memory
-  memory: {name: vm_memory_high_watermark.absolute, role: MemoryMax, form: Key, unit: 1, suffix: MiB, follows: NodeMemory, default: 60%, share: 60,
+  memory: {name: vm_memory_high_watermark.absolute, role: MemoryMax, atCap: Waits, form: Key, unit: 1, suffix: MiB, follows: NodeMemory, default: 60%, share: 60,
     risk: Publishers are blocked while usage is above the watermark.}
+  atStart: {name: ERL_MAX_PORTS, follows: Fixed, default: "65536"}
   cpu: {name: +S, follows: Limit, default: a scheduler for each CPU, how: "set '+S VALUE:VALUE' in RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS"}
 
 - name: NATS
+  verified: Checked
   runsOn: Go
   programs: [nats-server]
   images: [nats]
@@ -478,15 +531,19 @@
   docs: https://docs.nats.io/running-a-nats-service/configuration
 
 - name: Mosquitto
+  verified: Checked
   programs: [mosquitto]
   images: [eclipse-mosquitto, mosquitto]
   file: {name: mosquitto.conf, syntax: NAME VALUE, only: true}
   docs: https://mosquitto.org/man/mosquitto-conf-5.html
-  memory: {name: memory_limit, role: MemoryMax, form: Key, unit: 1, follows: Unbounded, share: 70, risk: "At memory_limit, Mosquitto drops messages and disconnects clients."}
+  versions: memory_limit is no alternative, because at that cap the broker disconnects its publishers
+  memory: {name: max_queued_messages, role: Buffer, form: Key, atCap: Evicts, follows: Fixed, default: "1000", zeroIsUnlimited: true, count: 1000,
+    risk: Mosquitto drops further messages for a client whose queue is full.}
 
 # Logs and metrics
 
 - name: Prometheus
+  verified: Checked
   runsOn: Go
   programs: [prometheus]
   images: [prometheus]
@@ -497,6 +554,7 @@
   cpu: {name: GOMAXPROCS, follows: Limit, since: "3"}
 
 - name: node_exporter
+  verified: Checked
   runsOn: Go
   programs: [node_exporter]
   images: [node-exporter]
@@ -504,10 +562,12 @@
   cpu: {name: GOMAXPROCS, follows: Fixed, default: "1", since: "1.5"}
 
 - name: Thanos
+  verified: Checked
   runsOn: Go
   programs: [thanos]
   images: [thanos]
-  versions: --enable-auto-gomemlimit derives GOMEMLIMIT from the limit
+  settings:
+  - {name: --enable-auto-gomemlimit, role: DerivesHeap, form: Switch}
   docs: https://thanos.io/tip/components/store.md/
 
 - name: VictoriaMetrics
@@ -526,20 +586,23 @@
   docs: https://github.com/open-telemetry/opentelemetry-collector/tree/main/processor/memorylimiterprocessor
 
 - name: Fluent Bit
+  verified: Checked
   programs: [fluent-bit]
   images: [fluent-bit]
   file: {name: each input's configuration, syntax: NAME VALUE, only: true}
+  versions: the official chart sets 5MB
   docs: https://docs.fluentbit.io/manual/administration/backpressure
-  memory: {name: Mem_Buf_Limit, role: Buffer, form: Key, unit: 1, suffix: MB, follows: Unbounded, share: 20,
+  memory: {name: Mem_Buf_Limit, role: Buffer, atCap: Waits, form: Key, unit: 1, suffix: MB, follows: Unbounded, share: 20,
     risk: "An input pauses at Mem_Buf_Limit, and some inputs then lose records."}
 
 - name: Fluentd
+  verified: Checked
   runsOn: Ruby
   programs: [fluentd]
   images: [fluentd]
   file: {name: each memory buffer's section, syntax: NAME VALUE, only: true}
   docs: https://docs.fluentd.org/configuration/buffer-section
-  memory: {name: total_limit_size, role: Buffer, form: Key, unit: 1, suffix: m, follows: Fixed, default: 512m, share: 25, risk: A full buffer rejects new records.}
+  memory: {name: total_limit_size, role: Buffer, atCap: Refuses, form: Key, unit: 1, suffix: m, follows: Fixed, default: 512m, share: 25, risk: A full buffer rejects new records.}
 
 - name: Vector
   programs: [vector]
@@ -550,6 +613,7 @@
   cpu: {name: VECTOR_THREADS, role: Threads, form: Variable, follows: Limit}
 
 - name: Logstash
+  verified: Checked
   runsOn: JVM
   programs: [org.logstash.Logstash]
   images: [logstash]
@@ -563,6 +627,7 @@
 # Application servers and job queues
 
 - name: Gunicorn
+  verified: Checked
   runsOn: Python
   programs: [gunicorn]
   versions: WEB_CONCURRENCY replaces the default
@@ -587,6 +652,7 @@
   cpu: {name: --processes, waits: true, follows: Fixed, default: "1"}
 
 - name: Celery
+  verified: Checked
   runsOn: Python
   programs: [celery, celeryd]
   docs: https://docs.celeryq.dev/en/stable/userguide/workers.html#concurrency
@@ -594,6 +660,7 @@
   cpu: {name: --concurrency, follows: NodeCPUs}
 
 - name: Puma
+  verified: Checked
   runsOn: Ruby
   programs: [puma]
   versions: WEB_CONCURRENCY replaces the default
@@ -602,6 +669,7 @@
   cpu: {name: --workers, follows: Fixed, default: "0"}
 
 - name: Sidekiq
+  verified: Checked
   runsOn: Ruby
   programs: [sidekiq]
   versions: RAILS_MAX_THREADS replaces the default
@@ -609,6 +677,7 @@
   memory: {name: --concurrency, role: Threads, programs: [sidekiq], follows: Fixed, default: "5"}
 
 - name: PHP-FPM
+  verified: Checked
   runsOn: PHP
   programs: [php-fpm]
   images: [php-fpm]
@@ -627,11 +696,13 @@
   docs: https://tomcat.apache.org/tomcat-11.0-doc/RUNNING.txt
 
 - name: Keycloak
+  verified: Checked
   runsOn: JVM
   images: [keycloak]
   docs: https://www.keycloak.org/server/containers
   options:
-  - {name: JAVA_OPTS_KC_HEAP, script: true}
+  - {name: JAVA_OPTS_KC_HEAP, script: true, unless: [JAVA_OPTS]}
+  - {name: JAVA_OPTS_APPEND, script: true}
   memory: {name: -Xmx, follows: Limit, default: 70%}
 
 - name: Paketo buildpacks
@@ -651,6 +722,7 @@
   memory: {name: VLLM_CPU_KVCACHE_SPACE, role: Buffer, form: Key, how: "on the CPU backend, lower VLLM_CPU_KVCACHE_SPACE (GiB) in the container's env"}
 
 - name: Ollama
+  verified: Checked
   runsOn: Go
   programs: [ollama]
   images: [ollama]
@@ -665,7 +737,7 @@
   bounded: true
   argument: NAME VALUE
   docs: https://github.com/ggml-org/llama.cpp/tree/master/tools/server
-  memory: {name: --ctx-size, role: Buffer, form: Key}
+  memory: {name: --ctx-size, role: Buffer, programs: [llama-server], atCap: Refuses}
   cpu: {name: --threads}
 
 - name: TorchServe
@@ -699,11 +771,13 @@
     how: "move memory from spark.executor.memory to spark.executor.memoryOverhead (spark.driver.* for the driver)"}
 
 - name: Flink
+  verified: Checked
   runsOn: JVM
   programs: [org.apache.flink.runtime.taskexecutor.TaskManagerRunner, org.apache.flink.kubernetes.taskmanager.KubernetesTaskExecutorRunner]
   file: {name: config.yaml, syntax: "NAME: VALUE"}
   docs: https://nightlies.apache.org/flink/flink-docs-stable/docs/deployment/memory/mem_setup_tm/
-  memory: {name: taskmanager.memory.process.size, role: MemoryMax, form: Key, unit: 1, suffix: m, minimum: 1Gi, share: 90}
+  memory: {name: taskmanager.memory.process.size, role: MemoryMax, form: Key, unit: 1, suffix: m,
+    how: "raise taskmanager.memory.jvm-overhead.fraction (in native mode, a lower taskmanager.memory.process.size lowers the limit too)"}
 
 - name: Maven
   runsOn: JVM
@@ -714,18 +788,20 @@
   - {name: MAVEN_OPTS, script: true}
 
 - name: Argo CD repo server
+  verified: Checked
   runsOn: Go
   programs: [argocd-repo-server]
   docs: https://argo-cd.readthedocs.io/en/stable/operator-manual/high_availability/
-  memory: {name: --parallelismlimit, role: Connections, form: Key, follows: Unbounded}
+  memory: {name: --parallelismlimit, role: Connections, programs: [argocd-repo-server], atCap: Waits, zeroIsUnlimited: true, follows: Unbounded}
 
 - name: rclone
+  verified: Checked
   runsOn: Go
   programs: [rclone]
   images: [rclone]
   versions: each transfer has a --buffer-size of 16Mi
   docs: https://rclone.org/docs/#transfers-int
-  memory: {name: --transfers, role: Connections, form: Key, follows: Fixed, default: "4"}
+  memory: {name: --transfers, role: Connections, programs: [rclone], atCap: Waits, follows: Fixed, default: "4"}
 
 - name: restic
   runsOn: Go
@@ -741,6 +817,7 @@
   cpu: {name: --jobs, follows: Fixed, default: "1"}
 
 - name: Ninja
+  verified: Checked
   programs: [ninja]
   spawns: true
   argument: NAME VALUE
@@ -768,8 +845,8 @@
   programs: [sort]
   bounded: true
   docs: https://www.gnu.org/software/coreutils/manual/html_node/sort-invocation.html
-  memory: {name: --buffer-size, role: Buffer, programs: [sort], short: {sort: -S}, unit: 1Ki, suffix: M, follows: NodeMemory, share: 50}
-  cpu: {name: --parallel, role: Threads, form: Key, default: "one for each CPU, up to 8"}
+  memory: {name: --buffer-size, role: Buffer, atCap: Spills, programs: [sort], short: {sort: -S}, unit: 1Ki, suffix: M, follows: NodeMemory, share: 50}
+  cpu: {name: --parallel, role: Threads, programs: [sort], default: "one for each CPU, up to 8"}
 
 - name: xz
   programs: [xz]

@@ -20,6 +20,9 @@ const referenceHead = `# Programs
 
 - **Memory** and **CPU** name the setting, its default, and the share of the memory limit that a fix suggests. The shares are this
   project's choice. A default that is not stated was not established. An application without an entry is sized like its runtime.
+- **At the cap** is what the program does when it reaches the memory setting. A setting at which it refuses work is never the first fix.
+- **Verified** is ` + "`Run`" + ` if a test starts the real program with the advised value, and ` + "`Checked`" + ` if the row was compared with the program's
+  source or its images' entrypoints. For an ` + "`Unchecked`" + ` one, a fix names the setting and gives no value.
 - **Pool** marks a program that fills a heap, pool or cache by design, so that its growth may level off.
 `
 
@@ -37,22 +40,46 @@ func (s Sizer) cell() string {
 	follows := map[Follows]string{
 		Unbounded: "unlimited", NodeMemory: "by the node's memory", NodeCPUs: "by the node's CPUs", OpenFiles: "by the open-file limit", Limit: "by the limit",
 	}[s.Follows]
-	text := quoted([]string{s.Name})
+	text := quoted([]string{cmp.Or(s.Label, s.Name)})
 	if usual := strings.Trim(follows+", "+s.Default, ", "); usual != "" {
 		text += ": " + usual
 	}
 	if s.Since != "" {
 		text += " (since " + s.Since + ")"
 	}
+	if s.Until != "" {
+		text += " (before " + s.Until + ")"
+	}
 	if s.Share > 0 {
 		text += fmt.Sprintf("; give it %d%%", s.Share)
+	}
+	if s.Maximum > 0 {
+		text += fmt.Sprintf(", up to %dGi", s.Maximum>>30)
+	}
+	return text
+}
+
+// verifiedCell is the row's verification, with the settings and options whose own differs.
+func (r Runtime) verifiedCell() string {
+	others := map[Verification][]string{}
+	for _, s := range r.Settings {
+		others[s.Verified] = append(others[s.Verified], s.Name)
+	}
+	for _, o := range r.Options {
+		others[o.Verified] = append(others[o.Verified], o.Name)
+	}
+	text := string(r.Verified)
+	for _, v := range []Verification{Run, Checked, Unchecked} {
+		if v != r.Verified && len(others[v]) > 0 {
+			text += fmt.Sprintf("; %s: %s", v, quoted(others[v]))
+		}
 	}
 	return text
 }
 
 func referencePage() string {
 	var b strings.Builder
-	b.WriteString(referenceHead + "\n| Program | Process or main class | Memory | CPU | Pool | Notes |\n|---|---|---|---|---|---|\n")
+	b.WriteString(referenceHead + "\n| Program | Process or main class | Memory | At the cap | CPU | Pool | Verified | Notes |\n|---|---|---|---|---|---|---|---|\n")
 	for _, r := range Runtimes()[1:] {
 		name, pool := fmt.Sprintf("[%s](%s)", r.Name, r.Docs), ""
 		if r.RunsOn != "" {
@@ -65,14 +92,14 @@ func referencePage() string {
 		if r.AtStart.Name != "" {
 			memory = strings.TrimPrefix(memory+". At startup, "+r.AtStart.cell(), ". ")
 		}
-		fmt.Fprintf(&b, "| %s | %s | %s | %s | %s | %s |\n", name, quoted(slices.Concat(r.Programs, r.Beside)), memory, r.CPU.cell(), pool, r.Versions)
+		fmt.Fprintf(&b, "| %s | %s | %s | %s | %s | %s | %s | %s |\n", name, quoted(slices.Concat(r.Programs, r.Beside)), memory, r.Memory.AtCap, r.CPU.cell(), pool, r.verifiedCell(), r.Versions)
 	}
-	b.WriteString("\n## What is collected\n\nOnly these settings are kept from command lines and variables, and only with a number or a documented keyword as their value.\n")
+	b.WriteString("\n## What is collected\n\nOnly these settings are kept from command lines, variables and ConfigMaps, and only with a number or a documented keyword as their value.\n")
 	b.WriteString("Of the variables that hold flags, only those flags are kept.\n\n| Program | Settings | Variables that hold flags |\n|---|---|---|\n")
 	for _, r := range Runtimes() {
 		var settings, options []string
 		for _, s := range r.Settings {
-			if s.Form != Key {
+			if s.Form != Key || r.File.Name != "" {
 				settings = append(settings, s.Name)
 			}
 		}

@@ -38,6 +38,7 @@ const (
 	YoungHeap          Role = "YoungHeap"
 	PreTouch           Role = "PreTouch"
 	VisibleMemory      Role = "VisibleMemory" // replaces the limit that the runtime detects
+	DerivesHeap        Role = "DerivesHeap"   // makes the program compute its heap ceiling from the limit
 	IgnoresLimits      Role = "IgnoresLimits"
 	DirectMemory       Role = "DirectMemory"
 	Metaspace          Role = "Metaspace"
@@ -62,9 +63,40 @@ const (
 	GCThreads          Role = "GCThreads"
 )
 
+// Verification is how a row or a setting was confirmed.
+type Verification string
+
+const (
+	// Run: a test starts the real program with the advised value, and asks it for the result.
+	Run Verification = "Run"
+	// Checked: it was compared with the program's source, or with the entrypoints of its images.
+	Checked Verification = "Checked"
+	// Unchecked: a fix names the setting, but gives no value.
+	Unchecked Verification = "Unchecked"
+)
+
+// Confirmed reports whether a fix may give a value.
+func (v Verification) Confirmed() bool { return v == Run || v == Checked }
+
+// AtCap is what a program does when it reaches the value of a setting.
+type AtCap string
+
+const (
+	Evicts   AtCap = "Evicts"
+	Spills   AtCap = "Spills" // to disk
+	Collects AtCap = "Collects"
+	Waits    AtCap = "Waits"
+	Refuses  AtCap = "Refuses" // requests fail
+)
+
+// KeepsServing reports whether a lower value is known to cost only speed or cached data.
+func (a AtCap) KeepsServing() bool { return a != "" && a != Refuses }
+
 // Runtime is one row of the table: a runtime, a server, or an application that runs on one of them.
 type Runtime struct {
 	Name Name `json:"name"`
+	// Verified is inherited by the settings and options that have none of their own.
+	Verified Verification `json:"verified"`
 	// Programs are the full names of its executables, process titles and main classes, without a version suffix.
 	Programs []string `json:"programs"`
 	// Images are the ends of its repositories. A name that only starts with one is a guess, as is, after "*", one that contains it.
@@ -129,11 +161,13 @@ type Launcher struct {
 	ValueOptions []string `json:"valueOptions"`
 }
 
-// File is a program's configuration file. It is never read.
+// File is a program's configuration file. It is read only from a ConfigMap that the container mounts.
 type File struct {
 	Name string `json:"name"`
 	// Syntax is a line of it, with NAME and VALUE. NAME has no leading dashes.
 	Syntax string `json:"syntax"`
+	// Section is the unindented heading below which the settings count, if they mean something else elsewhere.
+	Section string `json:"section"`
 	// Only is set if settings are not passed as arguments.
 	Only bool `json:"only"`
 }
@@ -149,8 +183,11 @@ type Options struct {
 	Overrides bool `json:"overrides"`
 	// Logged is the message by which the runtime reports that it is set.
 	Logged Reason `json:"logged"`
-	// Tested is as in [Setting].
-	Tested bool `json:"tested"`
+	// Unless are the variables in whose presence the start script ignores it.
+	Unless []string `json:"unless"`
+	// Images is as in [Setting].
+	Images   []string     `json:"images"`
+	Verified Verification `json:"verified"`
 }
 
 // Setting is one flag, variable or configuration key.
@@ -162,12 +199,16 @@ type Setting struct {
 	Programs []string `json:"programs"`
 	// Key is its name in the configuration file, if that is more than the name without dashes.
 	Key string `json:"key"`
+	// Label is what to call it, if its name is only a part of an argument.
+	Label string `json:"label"`
 	// Aliases are other spellings of the name.
 	Aliases []string `json:"aliases"`
 	// Short maps a program to its one-letter option, which means something else to other programs.
 	Short map[string]string `json:"short"`
 	// Script is set for a variable that only a start script reads.
 	Script bool `json:"script"`
+	// Images are the only ones whose script is known to read the variable. It counts on any image where it is set.
+	Images []string `json:"images"`
 
 	// Unit is the bytes that a number without a suffix stands for. It is 0 for counts and percentages.
 	Unit Size `json:"unit"`
@@ -187,8 +228,12 @@ type Setting struct {
 
 	// Computes is set if it sizes a pool of threads that compute. A smaller pool for I/O would only queue requests.
 	Computes bool `json:"computes"`
-	// Tested is set if TestProgramsAcceptCommands starts the real program with it. No other setting is printed as a command.
-	Tested bool `json:"tested"`
+	// AtCap is "" if it is not known. EvictsWith names a policy that makes it [Evicts] with any of its words but the first.
+	AtCap      AtCap  `json:"atCap"`
+	EvictsWith string `json:"evictsWith"`
+	// Risk is what a lower value costs, if that is more than speed.
+	Risk     string       `json:"risk"`
+	Verified Verification `json:"verified"`
 }
 
 // Form is how a setting is written.
@@ -200,7 +245,7 @@ const (
 	Joined   Form = "Joined"   // NAMEVALUE
 	Switch   Form = "Switch"   // NAME
 	Variable Form = "Variable" // in the environment, or NAME=VALUE in a shell command
-	Key      Form = "Key"      // in a configuration file, or an option; it is never collected
+	Key      Form = "Key"      // only in the configuration file; it is not collected from arguments
 )
 
 // Format writes the setting with a value.
@@ -232,6 +277,16 @@ func (r Runtime) Setting(role Role) (Setting, bool) {
 		}
 	}
 	return Setting{}, false
+}
+
+// Confirms reports whether a fix may give one of the row's settings a value. A sizer decides for the setting that it borrows.
+func (r Runtime) Confirms(s Setting) bool {
+	for _, own := range []Sizer{r.Memory, r.AtStart, r.CPU} {
+		if own.Name == s.Name {
+			return own.Verified.Confirmed()
+		}
+	}
+	return s.Verified.Confirmed()
 }
 
 // AsArgument writes a setting for the program's command line.

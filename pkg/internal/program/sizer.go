@@ -2,6 +2,7 @@ package program
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 )
 
@@ -27,8 +28,14 @@ type Sizer struct {
 	Default string `json:"default"`
 	// Since is the first version with that default. Earlier ones follow the node.
 	Since string `json:"since"`
+	// Until is the first version without that default. Only an earlier image tag shows that the sizer applies.
+	Until string `json:"until"`
 	// Share is the percentage of the memory limit to give it.
 	Share uint64 `json:"share"`
+	// Maximum is the largest size to give it.
+	Maximum Size `json:"maximum"`
+	// ZeroIsUnlimited is set if the value 0 removes the cap.
+	ZeroIsUnlimited bool `json:"zeroIsUnlimited"`
 	// Each is the memory for one of what it counts, such as a connection.
 	Each Size `json:"each"`
 	// Count is a value that suits any limit.
@@ -37,8 +44,6 @@ type Sizer struct {
 	Waits bool `json:"waits"`
 	// How is a clause with VALUE that says how to change it, if its form and file do not.
 	How string `json:"how"`
-	// Risk is what a lower value costs, if that is more than speed.
-	Risk string `json:"risk"`
 }
 
 const mib = 1 << 20
@@ -52,8 +57,8 @@ func (s Sizer) Amount(runtime Name, limit uint64) uint64 {
 	case s.Each > 0:
 		const step = 100
 		return bytes / uint64(s.Each) / step * step
-	case s.Role == HeapMax && s.Share == 0:
-		return HeapFor(runtime, limit)
+	case s.Role == HeapMax:
+		return s.heap(runtime, limit)
 	case bytes >= 64*mib:
 		bytes &^= 8*mib - 1
 	}
@@ -63,9 +68,36 @@ func (s Sizer) Amount(runtime Name, limit uint64) uint64 {
 	return bytes
 }
 
+// heap is [HeapFor], within the application's share and maximum.
+func (s Sizer) heap(runtime Name, limit uint64) uint64 {
+	heap := HeapFor(runtime, limit)
+	if s.Share > 0 {
+		heap = min(heap, (min(limit, 1<<50)*s.Share/100)&^(8*mib-1))
+	}
+	if s.Maximum > 0 {
+		heap = min(heap, uint64(s.Maximum))
+	}
+	return heap
+}
+
+// DefaultPercent is the default as a percentage of the limit, 0 unless it is one.
+func (s Sizer) DefaultPercent() float64 {
+	digits, isPercent := strings.CutSuffix(s.Default, "%")
+	if percent, err := strconv.ParseFloat(digits, 64); err == nil && isPercent && s.Follows == Limit {
+		return percent
+	}
+	return 0
+}
+
+// FixedDefault is the default as a flag. It is false unless that is a fixed size or count.
+func (s Sizer) FixedDefault() (Flag, bool) {
+	f, ok := Flag{Setting: s.Setting}.with(strings.ReplaceAll(s.Default, " ", ""))
+	return f, ok && s.Follows == Fixed
+}
+
 // FixedSize is the default in bytes, 0 unless it is a fixed size.
 func (s Sizer) FixedSize() uint64 {
-	if f, ok := (Flag{Setting: s.Setting}).with(strings.ReplaceAll(s.Default, " ", "")); ok && s.Follows == Fixed {
+	if f, ok := s.FixedDefault(); ok {
 		return f.Bytes
 	}
 	return 0

@@ -1,6 +1,7 @@
 package program
 
 import (
+	"cmp"
 	_ "embed"
 	"fmt"
 	"path"
@@ -25,6 +26,10 @@ type index struct {
 	rowOf     map[string]int
 	programOf map[string]string
 	spellings map[string]Flag
+	// joined are the names that a value follows without a separator.
+	joined []string
+	// inFiles has the settings of configuration files by [fileKey].
+	inFiles map[string][]fileSetting
 }
 
 var loaded = load(table)
@@ -34,6 +39,9 @@ func load(text []byte) func() *index {
 		x := &index{rowOf: map[string]int{}, programOf: map[string]string{}}
 		if err := yaml.UnmarshalStrict(text, &x.rows); err != nil {
 			panic(fmt.Sprintf("programs.yaml: %v", err))
+		}
+		for i := range x.rows {
+			x.rows[i].setDefaults()
 		}
 		for i, r := range x.rows {
 			for _, s := range []Sizer{r.Memory, r.AtStart, r.CPU} {
@@ -51,9 +59,36 @@ func load(text []byte) func() *index {
 				x.rowOf[name], x.programOf[unversioned(name[:min(len(name), maxProcessName)])] = i, name
 			}
 		}
-		x.spellings = spellingsOf(x.rows)
+		x.spellings, x.inFiles = spellingsOf(x.rows), fileSettingsOf(x.rows)
+		for name, f := range x.spellings {
+			if f.Form == Joined && !strings.Contains(name, " ") {
+				x.joined = append(x.joined, name)
+			}
+		}
+		slices.Sort(x.joined)
 		return x
 	})
+}
+
+// setDefaults fills in what a row's settings inherit, or have by their role.
+func (r *Runtime) setDefaults() {
+	r.Verified = cmp.Or(r.Verified, Unchecked)
+	settings := []*Setting{&r.Memory.Setting, &r.AtStart.Setting, &r.CPU.Setting}
+	for i := range r.Settings {
+		settings = append(settings, &r.Settings[i])
+	}
+	for _, s := range settings {
+		s.Verified = cmp.Or(s.Verified, r.Verified)
+		switch s.Role {
+		case HeapMax:
+			s.AtCap = cmp.Or(s.AtCap, Collects)
+		case Workers, Threads, CPUs, ParallelWorkers:
+			s.AtCap = cmp.Or(s.AtCap, Waits)
+		}
+	}
+	for i := range r.Options {
+		r.Options[i].Verified = cmp.Or(r.Options[i].Verified, r.Verified)
+	}
 }
 
 // resolve completes a sizer that only names its setting.
@@ -63,7 +98,12 @@ func (x *index) resolve(r *Runtime, s *Sizer) {
 	}
 	for _, from := range slices.Concat([]Runtime{*r, x.lookup(r.RunsOn)}, x.rows) {
 		if i := slices.IndexFunc(from.Settings, func(own Setting) bool { return own.Name == s.Name }); i >= 0 {
+			own := s.Setting
 			s.Setting = from.Settings[i]
+			s.Risk, s.AtCap = cmp.Or(own.Risk, s.Risk), cmp.Or(own.AtCap, s.AtCap)
+			if from.Name != r.Name { // a borrowed setting was not verified with this program
+				s.Verified = own.Verified
+			}
 			return
 		}
 	}

@@ -30,7 +30,7 @@ func CheckChange(r report.Remedy, kubelet Kubelet) []report.Remedy {
 		if first.unchecked != nil {
 			r.Check = first.outcome(r.Check)
 		}
-		return []report.Remedy{r}
+		return []report.Remedy{first.underHPA(r)}
 	}
 	return append(adjuster{kubelet}.alternatives(r, first), first.withCheck(r))
 }

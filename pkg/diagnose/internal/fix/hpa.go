@@ -1,10 +1,12 @@
 package fix
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
 	autoscalingv2 "k8s.io/api/autoscaling/v2"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
@@ -82,18 +84,50 @@ func noteHPAsUnread(r report.Remedy) report.Remedy {
 	return r
 }
 
+// scaleTargets are the objects by which an autoscaler may refer to a pod: its workload, and the owners of any kind above that.
+func scaleTargets(c *facts.Pod) []change.Object {
+	var out []change.Object
+	add := func(kind, name string) {
+		out = append(out, change.Object{Kind: kind, Namespace: c.Object.Namespace, Name: name})
+	}
+	addOwner := func(meta *metav1.ObjectMeta) {
+		if owner := metav1.GetControllerOfNoCopy(meta); owner != nil {
+			add(owner.Kind, owner.Name)
+		}
+	}
+	addOwner(&c.Object.ObjectMeta)
+	if o := facts.WorkloadOf(c); o != nil {
+		if add(o.Kind, o.Name); o.Meta != nil {
+			addOwner(o.Meta)
+		}
+	}
+	if name := facts.ArgoRolloutOf(&c.Object.ObjectMeta); name != "" {
+		add("Rollout", name)
+	}
+	if name := c.Object.Annotations["openshift.io/deployment-config.name"]; name != "" {
+		add("DeploymentConfig", name)
+	}
+	return out
+}
+
 // underHPA warns of the scaling points that the new pod's requests move. An HPA's utilization is usage divided by the request.
 func (v verdict) underHPA(r report.Remedy) report.Remedy {
 	c, o := v.intent.pod, facts.WorkloadOf(v.intent.pod)
-	scalable := o != nil && slices.Contains([]string{"Deployment", "StatefulSet", "ReplicaSet"}, o.Kind)
-	requestsChange := facts.Grows(c.Object, v.result) || facts.Grows(v.result, c.Object)
-	if !scalable || !requestsChange {
+	if v.result == nil { // a controller that is not modelled creates the pod
+		v.result = changedPod(c.Object, v.intent.want)
+	}
+	if !facts.Grows(c.Object, v.result) && !facts.Grows(v.result, c.Object) {
 		return r
 	}
-	hpa := facts.HPAOf(c.Snap, o.Object)
+	var hpa *autoscalingv2.HorizontalPodAutoscaler
+	for _, target := range scaleTargets(c) {
+		hpa = cmp.Or(hpa, facts.HPAOf(c.Snap, target))
+	}
 	if hpa == nil {
-		if all, err := c.Snap.HorizontalPodAutoscalers(); err != nil || !listed(c, facts.HPAResource, len(inNamespace(all, o.Namespace))) {
-			return noteHPAsUnread(r)
+		scalable := o != nil && slices.Contains([]string{"Deployment", "StatefulSet", "ReplicaSet"}, o.Kind)
+		all, err := c.Snap.HorizontalPodAutoscalers()
+		if unread := err != nil || !listed(c, facts.HPAResource, len(inNamespace(all, c.Object.Namespace))); scalable && unread {
+			return withoutHPAs(r)
 		}
 		return r
 	}

@@ -55,7 +55,7 @@ func differing(pod *corev1.Pod, want change.Resources) change.Resources {
 }
 
 // resizeBlocker is why the API server or the kubelet rejects an in-place resize, "" if neither does
-// (ValidatePodResize; podResizesAdmitHandler of kubelet 1.34 to 1.38).
+// (ValidatePodResize; canResizePod of kubelet 1.33, and podResizesAdmitHandler of 1.34 to 1.38).
 func (in intent) resizeBlocker() string {
 	c, want := in.pod, in.want
 	changed := facts.Merged(facts.Merged(want.Own.Requests, want.Own.Limits), facts.Merged(want.Pod.Requests, want.Pod.Limits))
@@ -66,6 +66,9 @@ func (in intent) resizeBlocker() string {
 	k, _ := c.ContainerNamed(want.Container)
 	class := alloc.QOSClass(c.Object, c.Rules)
 	guaranteed := class == corev1.PodQOSGuaranteed && c.ConfigErr == nil
+	if c.KubeletMinor() == 33 { // its static policies do not look at which resource changes
+		cpu, memory = true, true
+	}
 	switch {
 	case c.Ended():
 		return "it has ended"

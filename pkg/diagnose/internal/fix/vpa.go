@@ -1,6 +1,7 @@
 package fix
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -9,6 +10,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/ptr"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
@@ -20,7 +22,7 @@ import (
 
 const vpaKind = "VerticalPodAutoscaler"
 
-// vpa is what the VerticalPodAutoscaler that has updated a pod does to one of its containers.
+// vpa is what the VerticalPodAutoscaler of a pod's workload does to one of its containers.
 type vpa struct {
 	change.Object
 	// notes are what its webhook did to this pod, such as "memory request" or "cpu capped to maxAllowed".
@@ -50,9 +52,34 @@ func decodeVPAPolicy(entry json.RawMessage) (p vpaPolicy) {
 	return p
 }
 
-// vpaOf is nil if no VerticalPodAutoscaler has updated the pod.
+// targeting names the VerticalPodAutoscaler whose targetRef is the pod's workload, "" if none was read.
+func targeting(c *facts.Pod) string {
+	var list struct {
+		Items []struct {
+			Metadata types.NamespacedName
+			Spec     struct{ TargetRef struct{ Kind, Name string } }
+		}
+	}
+	if c.Snap == nil {
+		return ""
+	}
+	if data, err := c.Snap.CustomList("verticalpodautoscalers"); err != nil || json.Unmarshal(data, &list) != nil {
+		return ""
+	}
+	for _, o := range scaleTargets(c) {
+		for _, item := range list.Items {
+			if target := item.Spec.TargetRef; item.Metadata.Namespace == o.Namespace && target.Kind == o.Kind && target.Name == o.Name {
+				return item.Metadata.Name
+			}
+		}
+	}
+	return ""
+}
+
+// vpaOf is nil if no VerticalPodAutoscaler targets the pod's workload, or has updated the pod.
 func vpaOf(c *facts.Pod, container string) *vpa {
 	name, updates := workload.VPAUpdates(&c.Object.ObjectMeta)
+	name = cmp.Or(targeting(c), name)
 	k, known := c.ContainerNamed(container)
 	if name == "" || !known || k.Init {
 		return nil

@@ -4,6 +4,8 @@ import (
 	"path"
 	"slices"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/noderes/kubectl-noderes/pkg/internal/program"
 )
 
@@ -36,10 +38,10 @@ func (p *Profile) recognizeApp() {
 			})
 		},
 		func(r *program.Runtime) bool {
-			return slices.ContainsFunc(r.Options, func(o program.Options) bool { return p.inSpec(o.Name) }) ||
+			return slices.ContainsFunc(r.Options, func(o program.Options) bool { return p.inSpec(o.Name) && !sharedWithRuntime(r, o) }) ||
 				slices.ContainsFunc(r.Settings, func(s program.Setting) bool { return s.Form == program.Variable && p.inSpec(s.Name) })
 		},
-		func(r *program.Runtime) bool { return r.HasImage(image) },
+		func(r *program.Runtime) bool { return r.HasImage(image) && p.imageShowsApp(*r) },
 	}
 	rows := program.Runtimes()
 	for _, shows := range signs {
@@ -70,11 +72,43 @@ func (p *Profile) applies(f program.Flag) bool {
 	}
 	k := p.Container
 	repository, _ := program.SplitImage(k.Image)
-	names := append(program.Parse(slices.Concat(k.Command, k.Args)...).Programs, p.Program, path.Base(repository))
+	names := append(program.Parse(slices.Concat(k.Command, k.Args)...).Programs, p.Program, path.Base(repository), program.ProgramOf(k.Image, k.Command))
 	for _, process := range p.allProcesses() {
 		names = append(append(names, process.Program), process.command.Programs...)
 	}
 	return slices.ContainsFunc(f.Programs, func(name string) bool { return slices.Contains(names, name) })
+}
+
+func sharedWithRuntime(r *program.Runtime, o program.Options) bool {
+	return slices.ContainsFunc(program.Lookup(r.Base()).Options, func(base program.Options) bool { return base.Name == o.Name })
+}
+
+// imageCounts reports whether the container can be assumed to run the program of its image. An image also has other programs, such
+// as a shell, a client or a backup tool.
+func (p *Profile) imageCounts(r program.Runtime) bool {
+	k := p.Container
+	named := program.Parse(slices.Concat(k.Command, k.Args)...).Programs
+	if slices.ContainsFunc(named, func(name string) bool { return program.RowOf(name).Base() == r.Base() }) {
+		return true
+	}
+	return k.Command == nil && !p.isChore(r)
+}
+
+// imageShowsApp is [Profile.imageCounts] for an application. If its runtime was seen, another command is taken for a start script.
+func (p *Profile) imageShowsApp(r program.Runtime) bool {
+	runtimeSeen := p.Basis > ByImage && !p.isChore(r)
+	return runtimeSeen || p.imageCounts(r)
+}
+
+// isChore reports whether the container is an init container, or a hook or Job with arguments for a server's image.
+func (p *Profile) isChore(r program.Runtime) bool {
+	k := p.Container
+	if k.Init && !k.Sidecar {
+		return true
+	}
+	policy := p.Pod.Object.Spec.RestartPolicy
+	runsOnce := policy == corev1.RestartPolicyNever || policy == corev1.RestartPolicyOnFailure
+	return runsOnce && k.Args != nil && !r.Language
 }
 
 // mayBeApp reports whether an application's row fits the runtime that was recognized. ingress-nginx fits even where its controller,

@@ -51,13 +51,15 @@ func (p *Profile) referenced(name string) bool {
 func (p *Profile) SetElsewhere(name string) bool {
 	o, _ := program.OptionsNamed(name)
 	onlyInLog := !p.inSpec(name) && p.logged(o.Logged)
-	return p.referenced(name) || onlyInLog
+	_, configMap := p.fromConfigMap(name)
+	return p.referenced(name) || configMap != "" || onlyInLog
 }
 
-// UnreadOptions reports whether the pod spec takes variables that may hold the runtime's flags from a ConfigMap or Secret.
+// UnreadOptions reports whether the pod spec takes variables that may hold the runtime's flags from an object that was not read.
 func (p *Profile) UnreadOptions() bool {
-	return len(p.Container.EnvFrom) > 0 || slices.ContainsFunc(p.Container.Env, func(e corev1.EnvVar) bool {
-		return e.ValueFrom != nil && program.HoldsOptions(e.Name)
+	return p.unreadEnvFrom() || slices.ContainsFunc(p.Container.Env, func(e corev1.EnvVar) bool {
+		_, configMap := p.fromConfigMap(e.Name)
+		return e.ValueFrom != nil && configMap == "" && program.HoldsOptions(e.Name)
 	})
 }
 
@@ -90,15 +92,26 @@ func (p *Profile) Observed(f *Flag) bool {
 	switch {
 	case f == nil:
 		return p.CommandLineKnown() && !p.UnreadOptions()
-	case f.rank == inScript: // no script was seen to pass it on
-		return false
+	case f.rank == inScript, f.rank == inMountedFile: // no script was seen to pass it on
+		return p.readByApp(*f)
 	}
 	return beats(onCommandLine) || p.CommandLineKnown()
 }
 
+// readByApp reports whether the application's own start script is known to read the place of a flag.
+func (p *Profile) readByApp(f Flag) bool {
+	app := p.Owner()
+	if app.RunsOn == "" || !app.Verified.Confirmed() {
+		return false
+	}
+	replacesOwn := func(o program.Options) bool { return o.Name == f.Variable || slices.Contains(o.Unless, f.Variable) }
+	isOwn := func(s program.Setting) bool { return s.Name == f.Variable }
+	return f.rank == inMountedFile || slices.ContainsFunc(app.Options, replacesOwn) || slices.ContainsFunc(app.Settings, isOwn)
+}
+
 // CanSet reports whether a command may set a variable that is a setting itself, such as GOMEMLIMIT.
 func (p *Profile) CanSet(s program.Setting) bool {
-	if s.Form != program.Variable || !s.Tested || p.SetElsewhere(s.Name) {
+	if s.Form != program.Variable || !s.Verified.Confirmed() || p.SetElsewhere(s.Name) {
 		return false
 	}
 	for _, f := range slices.Backward(p.Flags) {
@@ -106,14 +119,14 @@ func (p *Profile) CanSet(s program.Setting) bool {
 			return f.Source == Env // an assignment in a shell command overrides the environment
 		}
 	}
-	reads := p.Basis > ByImage && slices.ContainsFunc(p.Runtime.Settings, func(own program.Setting) bool { return own.Name == s.Name })
-	return reads && !p.inSpec(s.Name) && len(p.Container.EnvFrom) == 0
+	reads := p.Basis > ByImage && slices.ContainsFunc(slices.Concat(p.Runtime.Settings, p.Owner().Settings), func(own program.Setting) bool { return own.Name == s.Name })
+	return reads && !p.inSpec(s.Name) && !p.unreadEnvFrom()
 }
 
 // Overwrites is the risk of setting a variable that the pod spec does not define.
 func (p *Profile) Overwrites(name string) report.Cautions {
 	source := "the image"
-	if len(p.Container.EnvFrom) > 0 {
+	if p.unreadEnvFrom() {
 		source = "the image or envFrom"
 	}
 	text := fmt.Sprintf("If %s sets %s, this replaces that value.", source, name)

@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
@@ -23,14 +25,21 @@ const (
 	Args
 	// CommandLine is a flag of the running process that is not in the pod spec: the image sets or computes it.
 	CommandLine
+	// ConfigMap is a line of a mounted file, or a variable that comes from a ConfigMap.
+	ConfigMap
+	// AppDefault and RuntimeDefault are the sources of a [Value] that was not seen.
+	AppDefault
+	RuntimeDefault
 )
 
 // Flag is a sizing flag and where it was seen.
 type Flag struct {
 	program.Flag
 	Source Source
-	// Variable is the environment variable, if Source is Env.
+	// Variable is the environment variable that holds it, if any.
 	Variable string
+	// ConfigMap and Key are set if that is its Source, and Written is its text there.
+	ConfigMap, Key, Written string
 	// Observed is set if it is on the command line of a running process.
 	Observed bool
 	// Computed is set if the image derives it from the memory limit at each start.
@@ -40,12 +49,24 @@ type Flag struct {
 	rank rank
 }
 
+// Text is the flag as a reader would find it in its place.
+func (f Flag) Text() string {
+	switch {
+	case f.Written != "" && f.Variable == "":
+		return strings.TrimRight(strings.Join(strings.Fields(f.Written), " "), ";,")
+	case f.Label != "":
+		return f.Label + "," + f.Value
+	}
+	return f.String()
+}
+
 // rank is the precedence of a place.
 type rank int
 
 const (
 	inVariable rank = iota
 	inOptions
+	inMountedFile
 	inScript // a variable that a start script may put on the command line
 	inArgs
 	onCommandLine
@@ -85,9 +106,11 @@ type Heap struct {
 	Bytes uint64
 	// Percent is its share of the limit if it follows the limit, else 0.
 	Percent float64
-	// Flag sets it. It is nil for the runtime's default, which is always an assumption: the image's ENV, envFrom and option files are
+	// Flag sets it. It is nil for a default, which is always an assumption: the image's ENV, envFrom and option files are
 	// not visible. No fix may pin such a size.
 	Flag *Flag
+	// OfApp is set if the default is that of the application, not of its runtime.
+	OfApp bool
 }
 
 // FollowsLimit reports whether a larger limit goes to the heap.
@@ -125,14 +148,20 @@ func (p *Profile) IgnoredHeap() (Flag, bool) {
 	return Flag{}, false
 }
 
-// ConfiguredHeap is the ceiling by the flags that were seen, or else the runtime's default, whatever the program holds.
+// ConfiguredHeap is the ceiling by the flags that were seen, or else the default, whatever the program holds.
 func (p *Profile) ConfiguredHeap(limit uint64) (Heap, bool) {
 	percent, relative := p.Flag(program.HeapPercent)
 	percentWins := relative && p.Runtime.Name == program.NodeJS
-	if f, ok := p.Flag(program.HeapMax); ok && f.Bytes > 0 && !percentWins {
-		return Heap{Bytes: f.Bytes, Flag: &f}, true
+	size := p.Effective(program.Setting{Name: "heap", Role: program.HeapMax})
+	if size.Bytes > 0 && !percentWins {
+		return Heap{Bytes: size.Bytes, Flag: size.Flag, OfApp: size.Flag == nil}, true
 	}
 	h := Heap{Percent: p.Runtime.HeapPercent}
+	if size.Source == AppDefault && p.Runtime.Name == program.JVM {
+		if h = (Heap{Percent: size.Default.DefaultPercent(), OfApp: true}); h.Percent == 0 {
+			return Heap{}, false // it follows the node
+		}
+	}
 	if f, ok := p.Flag(program.HeapFraction); ok && f.Number >= 1 {
 		h = Heap{Percent: 100 / f.Number, Flag: &f}
 	}
@@ -192,26 +221,30 @@ func (p *Profile) specFlags() []Flag {
 	add := func(f program.Flag, source Source, field, variable string, at rank) {
 		out = append(out, Flag{Flag: f, Source: source, Variable: variable, rank: at, Evidence: p.Pod.PodField(field, f.String(), "sizes the program")})
 	}
-	env := func(name string) string { return fmt.Sprintf("%s.env[%s]", p.Container.Field("spec"), name) }
-	values := map[string]string{}
-	for _, e := range p.Container.Env {
-		values[e.Name] = e.Value // the last of equal names counts
+	// addEnv adds the flags that parse finds in a variable.
+	addEnv := func(name string, at rank, parse func(name, value string) []program.Flag) {
+		e, _ := variable(p.Container.Env, name)
+		for _, f := range parse(name, e.Value) {
+			add(f, Env, fmt.Sprintf("%s.env[%s]", p.Container.Field("spec"), name), name, at)
+		}
+		value, configMap := p.fromConfigMap(name)
+		for _, f := range parse(name, value) {
+			written := f.String()
+			if f.Form == program.Variable {
+				written = f.Value
+			}
+			out = append(out, Flag{Flag: f, Source: ConfigMap, Variable: name, ConfigMap: configMap, Key: name, Written: written, rank: at, Evidence: p.configMapEvidence(configMap, name, f.String())})
+		}
 	}
 	for _, r := range program.Runtimes() {
 		for _, s := range slices.Backward(r.Settings) {
-			if f, ok := program.ParseVariable(s.Name, values[s.Name]); ok {
-				add(f, Env, env(s.Name), s.Name, map[bool]rank{true: inScript}[s.Script])
+			if s.Form == program.Variable {
+				addEnv(s.Name, map[bool]rank{true: inScript}[s.Script], parseVariable)
 			}
 		}
 		for _, o := range r.Options {
-			at := inOptions
-			if o.Script {
-				at = inScript
-			} else if o.Overrides {
-				at = inOverride
-			}
-			for _, f := range program.ParseOptions(o.Name, values[o.Name]) {
-				add(f, Env, env(o.Name), o.Name, at)
+			if !p.disabled(o) {
+				addEnv(o.Name, rankOf(o), program.ParseOptions)
 			}
 		}
 	}
@@ -223,6 +256,23 @@ func (p *Profile) specFlags() []Flag {
 		}
 	}
 	return byRank(out)
+}
+
+func parseVariable(name, value string) []program.Flag {
+	if f, ok := program.ParseVariable(name, value); ok {
+		return []program.Flag{f}
+	}
+	return nil
+}
+
+func rankOf(o program.Options) rank {
+	switch {
+	case o.Script:
+		return inScript
+	case o.Overrides:
+		return inOverride
+	}
+	return inOptions
 }
 
 func byRank(flags []Flag) []Flag {
@@ -251,7 +301,7 @@ func (p *Profile) commandLine() (Process, bool) {
 
 func (p *Profile) readFlags() {
 	const noEffect = "has no effect, because it follows the jar, main class or script"
-	flags := append(p.loggedFlags(), p.specFlags()...)
+	flags := byRank(slices.Concat(p.loggedFlags(), p.specFlags(), p.fileFlags()))
 	for _, list := range p.specCommand() {
 		for _, f := range list.Ignored {
 			p.Ignored = append(p.Ignored, Flag{Flag: f, Source: Args, Evidence: p.Pod.PodField(list.field, f.String(), noEffect)})
@@ -275,10 +325,24 @@ func (p *Profile) readFlags() {
 		return foreign || !p.applies(f.Flag) || slices.Contains(p.Owner().Ignores, f.Variable)
 	})
 	for i, f := range p.Flags {
-		if f.Source == CommandLine && f.Role == program.HeapMax && p.Owner().SizesItself {
+		if f.Source == CommandLine && f.Role == program.HeapMax && p.computes(f.Bytes) {
 			p.Flags[i].Computed = true
 		}
 	}
+	if _, derives := p.Flag(program.DerivesHeap); derives {
+		p.App.SizesItself = true
+	}
+}
+
+// computes reports whether the application derives a heap of about that size from the limit.
+func (p *Profile) computes(heap uint64) bool {
+	const tolerance = 12 // percent of the limit, as the share depends on the node's role and on the limit's size
+	app, limit := p.Owner(), p.Container.Resources.Limits.Memory().AsApproximateFloat64()
+	usual := app.Memory.DefaultPercent()
+	if !app.SizesItself || usual == 0 || limit == 0 {
+		return app.SizesItself
+	}
+	return math.Abs(100*float64(heap)/limit-usual) <= tolerance
 }
 
 // loggedFlags are the heap sizes in the options that a JVM echoes at startup. They are the only trace of an ENV of the image or of a
@@ -340,7 +404,7 @@ func (p *Profile) withCommandLine(spec []Flag, from *Profile, process Process) [
 		flag := Flag{Flag: f, Source: CommandLine, Evidence: from.Pod.FileEvidence(process.dir+"/cmdline", "", f.String(),
 			fmt.Sprintf("on the command line of %s in pod %s", check.Clip(process.Name), from.Pod.Object.Name))}
 		for _, s := range spec {
-			passedOn := s.rank == inScript || s.rank == inArgs
+			passedOn := s.rank == inMountedFile || s.rank == inScript || s.rank == inArgs
 			sameValue := s.Value == f.Value || (s.Bytes > 0 && s.Bytes == f.Bytes)
 			if passedOn && s.Role == f.Role && sameValue {
 				flag = s

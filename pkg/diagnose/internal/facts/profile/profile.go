@@ -50,7 +50,7 @@ type Profile struct {
 	// Ignored are the flags that have no effect, because they follow the jar, main class or script.
 	Ignored []Flag
 	// CommandLineRead is set if the program's own command line was read intact, here or in the replica. Otherwise the image may set
-	// flags that are not in Flags. Configuration files and the image's ENV are never visible.
+	// flags that are not in Flags. The image's configuration files and ENV are never visible.
 	CommandLineRead bool
 }
 
@@ -68,6 +68,7 @@ func Of(c *facts.Pod, k facts.Container) *Profile {
 		}
 		p.recognize()
 		p.readFlags()
+		p.noteUnreadConfigMaps()
 		known[k.Name] = p
 	}
 	return known[k.Name]
@@ -176,10 +177,13 @@ func (p *Profile) byLog() bool {
 }
 
 func (p *Profile) bySetting() bool {
-	if command := program.Parse(p.Container.Command...); command.Direct {
-		if runtime, _, _ := program.Recognize(command.Programs[0]); runtime != "" {
-			return p.is(runtime, BySetting, p.Pod.PodField(p.Container.Field("spec")+".command", command.Programs[0], "the container's executable"))
-		}
+	field, line := "command", p.Container.Command
+	if line == nil { // entrypoints run their arguments
+		field, line = "args", p.Container.Args
+	}
+	if command := program.Parse(line...); command.Direct {
+		runtime, _, _ := program.Recognize(command.Programs[0])
+		return p.is(runtime, BySetting, p.Pod.PodField(p.Container.Field("spec")+"."+field, command.Programs[0], "the container's executable"))
 	}
 	for _, f := range slices.Backward(p.specFlags()) {
 		if f.Runtime != "" {
@@ -191,7 +195,7 @@ func (p *Profile) bySetting() bool {
 
 func (p *Profile) byImage() bool {
 	r, _ := program.OfImage(p.Container.Image)
-	return program.Lookup(r.Base()).Language && p.is(r.Base(), ByImage, p.imageEvidence(r.Base()))
+	return program.Lookup(r.Base()).Language && p.imageCounts(r) && p.is(r.Base(), ByImage, p.imageEvidence(r.Base()))
 }
 
 func (p *Profile) imageEvidence(name program.Name) report.Evidence {

@@ -4,10 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/internal/program"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -20,7 +18,7 @@ type Sizing struct {
 	program.Sizer
 	// Program is the name of the table's row.
 	Program string
-	// Flag is the present value, nil if it was not seen. A configuration file may still set it.
+	// Flag is the present value, nil if it was not seen. A file in the image may still set it.
 	Flag    *Flag
 	Because []report.Evidence
 	// Guess is set if only the image name suggests the program.
@@ -65,12 +63,13 @@ func (p *Profile) Row() (row program.Runtime, guess bool) {
 	if i := slices.IndexFunc(all, func(process Process) bool { return program.RowOf(process.Program).Spawns }); i >= 0 && p.Basis != ByProcess {
 		return program.RowOf(all[i].Program), false
 	}
-	// An image also has other programs, such as a client or a backup tool.
 	if len(all) > 0 || p.Basis == ByProcess {
 		return program.Lookup(""), false
 	}
 	if row, _ = program.OfImage(p.Container.Image); p.App.Name != "" {
 		row = p.App
+	} else if !p.imageCounts(row) {
+		return program.Lookup(""), false
 	}
 	return row, true
 }
@@ -98,7 +97,7 @@ func (p *Profile) SizedByHeap() bool {
 
 // Memory is the setting that sizes the program's memory. It is false for the number of workers if there is only one.
 func (p *Profile) Memory() (Sizing, bool) {
-	if s, ok := p.sizing(func(r program.Runtime) program.Sizer { return r.AtStart }, program.NodeMemory); ok && s.Flag == nil && p.killedAtOnce() {
+	if s, ok := p.sizing(func(r program.Runtime) program.Sizer { return r.AtStart }, program.NodeMemory); ok && s.ByNode() && p.killedAtOnce() {
 		return s, true
 	}
 	s, ok := p.sizing(func(r program.Runtime) program.Sizer { return r.Memory }, program.NodeMemory)
@@ -157,7 +156,7 @@ func (p *Profile) sizing(of func(program.Runtime) program.Sizer, node program.Fo
 	if s.Name == "" {
 		s.Sizer = of(base)
 	}
-	if s.Name == "" {
+	if s.Name == "" || (s.Until != "" && !row.Predates(p.Container.Image, s.Until)) {
 		return Sizing{}, false
 	}
 	if guess {
@@ -173,15 +172,12 @@ func (p *Profile) sizing(of func(program.Runtime) program.Sizer, node program.Fo
 	if s.Follows == program.Limit && node == program.NodeCPUs && noCPULimit {
 		s.Follows = node
 	}
-	// A program has several pools of threads, but one heap and one number of workers, whichever flag sets them.
-	single := s.Role == program.HeapMax || s.Role == program.Workers
-	for _, f := range slices.Backward(p.Flags) {
-		if f.Name == s.Name || (single && f.Role == s.Role) {
-			if s.Flag, s.Because = &f, append(slices.Clip(s.Because), f.Evidence); !s.Script || f.Source != CommandLine {
-				s.Setting = f.Setting
-			}
-			break
+	if f := p.Effective(s.Setting).Flag; f != nil {
+		if s.Flag, s.Because = f, append(slices.Clip(s.Because), f.Evidence); f.Name != s.Name && (!s.Script || f.Source != CommandLine) {
+			s.Setting = f.Setting
 		}
+	} else if preferred, ok := p.Preferred(s.Role); ok && len(preferred.Images)+len(s.Images) > 0 {
+		s.Setting = preferred
 	}
 	return s, true
 }
@@ -194,6 +190,23 @@ func (s Sizing) present() uint64 {
 	return max(s.Flag.Bytes, uint64(s.Flag.Number))
 }
 
+// Unlimited reports whether the setting was seen with a value that removes its cap.
+func (s Sizing) Unlimited() bool { return s.ZeroIsUnlimited && s.Flag != nil && s.Flag.Value == "0" }
+
+// KeepsServing reports whether the program goes on working when it reaches a lower value.
+func (s Sizing) KeepsServing() bool { return s.Profile.AtCap(s.Setting).KeepsServing() }
+
+// Confirmed reports whether a fix may give the setting a value.
+func (s Sizing) Confirmed() bool { return s.Profile.Confirms(s.Setting) }
+
+// Confirms reports whether a fix may give a setting a value.
+func (p *Profile) Confirms(s program.Setting) bool {
+	if row, _ := p.Row(); row.Name != "" {
+		return row.Confirms(s)
+	}
+	return p.Owner().Confirms(s)
+}
+
 // ByNode reports whether the default follows the node's memory, CPUs or open-file limit, and no other value was seen.
 func (s Sizing) ByNode() bool {
 	followsNode := s.Follows == program.NodeMemory || s.Follows == program.NodeCPUs || s.Follows == program.OpenFiles
@@ -202,15 +215,18 @@ func (s Sizing) ByNode() bool {
 
 // inFile reports whether advice should point to the configuration file.
 func (s Sizing) inFile() bool {
-	return s.Flag == nil && s.Form != program.Variable && s.Profile.RowWith(s.Setting).File.Name != ""
+	if s.Flag != nil {
+		return s.Flag.Source == ConfigMap && s.Flag.Variable == ""
+	}
+	return s.Form != program.Variable && s.Profile.RowWith(s.Setting).File.Name != ""
 }
 
 // Label is the setting's name where it is to be set.
 func (s Sizing) Label() string {
-	if s.inFile() {
+	if s.inFile() && s.Form != program.Joined {
 		return s.FileKey()
 	}
-	return s.Name
+	return cmp.Or(s.Setting.Label, s.Name)
 }
 
 // Origin is a clause that says what determines the present value.
@@ -220,8 +236,8 @@ func (s Sizing) Origin() string {
 		program.Limit: "follows the container's limit", program.Unbounded: "is unlimited", program.Fixed: "is " + cmp.Or(s.Default, "fixed"),
 	}[s.Follows]
 	switch {
-	case s.present() > 0:
-		return fmt.Sprintf("%s runs with %s", s.Program, s.Flag)
+	case s.present() > 0, s.Unlimited():
+		return fmt.Sprintf("%s runs with %s", s.Program, s.Flag.Text())
 	case follows == "":
 		return fmt.Sprintf("%s is sized by %s", s.Program, s.Label())
 	}
@@ -232,83 +248,31 @@ func (s Sizing) Origin() string {
 func (s Sizing) Fit(limit uint64) (string, bool) {
 	amount := limit
 	if !s.counts {
-		amount = s.Amount(s.runtime, limit)
+		amount = cmp.Or(s.Amount(s.runtime, limit), s.halved())
 	}
 	smallEnough := s.present() > 0 && s.present() <= amount
-	if amount == 0 || s.Waits || smallEnough {
+	if unknown := amount == 0 || s.Waits; unknown || smallEnough || !s.Confirmed() {
 		return "", false
 	}
 	return s.Spell(amount), true
 }
 
-// place is where the setting is, or would be, in effect.
-func (s Sizing) place() string {
-	row, _ := s.Profile.Row()
-	own := s.Profile.RowWith(s.Setting)
-	inRowOptions := own.Launcher != nil && len(row.Options) > 0
-	switch f := s.Flag; {
-	case f != nil && f.Source == Args:
-		return "the container's args"
-	case s.Form == program.Variable:
-		return "the container's env"
-	case f != nil && f.Source == Env:
-		return f.Variable
-	case inRowOptions && (f == nil || row.RunsOn != ""):
-		return row.Options[0].Name
-	case f != nil:
-		return "the image's entrypoint"
-	case own.Launcher != nil && len(own.Options) > 0:
-		return own.Options[0].Name
+// halved is a count to try where the memory of each is not known: half of the one that was seen.
+func (s Sizing) halved() uint64 {
+	if s.Unit > 0 || !s.KeepsServing() {
+		return 0
 	}
-	return cmp.Or(own.File.Name, "the program's arguments")
+	return s.present() / 2
 }
 
-// Advice is a clause that names the setting, its place and, if it can be computed, its value for a limit.
-func (s Sizing) Advice(limit uint64) string {
-	value, ok := s.Fit(limit)
-	if s.How != "" && (ok || !strings.Contains(s.How, "VALUE")) {
-		return strings.ReplaceAll(s.How, "VALUE", value)
-	}
-	row := s.Profile.RowWith(s.Setting)
-	text := fmt.Sprintf("set %s in %s", row.AsArgument(s.Setting, value), s.place())
-	switch {
-	case !ok && s.Follows == program.Unbounded && s.present() == 0:
-		text = fmt.Sprintf("set %s in %s", s.Label(), s.place())
-	case !ok:
-		text = fmt.Sprintf("lower %s in %s", s.Label(), s.place())
-	case s.inFile():
-		text = fmt.Sprintf("set '%s' in %s", row.AsLine(s.Setting, value), s.place())
-	}
-	mayBeLower := s.present() == 0 && !s.ByNode() && s.Follows != program.Unbounded
-	if ok && mayBeLower {
-		text += ", if it is higher now"
-	}
-	if len(s.Companions) > 0 {
-		text += fmt.Sprintf(" (%s must not exceed it)", check.Join(s.Companions))
-	}
-	return text
-}
+// MayBeLower reports whether the setting was not seen, and may already be below the value that fits.
+func (s Sizing) MayBeLower() bool { return s.Flag == nil && !s.ByNode() }
 
-// Alternative is the advice as it follows a fix that raises the limit.
-func (s Sizing) Alternative(limit uint64) string {
-	if row, _ := s.Profile.Row(); row.GrowsWith != "" && s.Role == program.HeapMax {
-		return fmt.Sprintf("%s's usage grows with %s.", s.Program, row.GrowsWith)
-	}
-	atMinimum := !s.counts && s.Minimum > 0 && s.present() <= uint64(s.Minimum)
-	if _, fits := s.Fit(limit); !fits && atMinimum && s.Role != program.HeapMax {
-		return fmt.Sprintf("%s's %s should not be lower than %s, which is too much for the present limit.", s.Program, s.Label(), check.Bytes(uint64(s.Minimum)))
-	}
-	return "or keep the limit, and " + s.Advice(limit) + "."
+// AtMinimum reports whether a size cannot be lowered to fit a limit.
+func (s Sizing) AtMinimum(limit uint64) bool {
+	isSize := !s.counts && s.Minimum > 0 && s.Role != program.HeapMax
+	return isSize && s.Amount(s.runtime, limit) == 0 && s.present() <= uint64(s.Minimum)
 }
 
 // Exceeds reports whether the setting may be above a number of threads or workers.
 func (s Sizing) Exceeds(count uint64) bool { return s.present() == 0 || s.present() > count }
-
-// Advised is a value that the user is to give a setting, with the one that it has now.
-func (p *Profile) Advised(s program.Setting, value string) report.Setting {
-	out := report.Setting{Name: s.Name, Value: value, Argument: p.RowWith(s).AsArgument(s, value)}
-	if now, ok := p.Flag(s.Role); ok && now.Name == s.Name {
-		out.Was = now.Value
-	}
-	return out
-}

@@ -15,6 +15,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/setting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -26,40 +27,46 @@ func (d demand) remedies(c *facts.Pod) []report.Remedy {
 		return nil
 	}
 	if now := specLimit(c, d.Container.Name); d.Window == cputime.HistoryPeak && now > 1.01*d.Limit() {
-		return []report.Remedy{{Summary: fmt.Sprintf("No change is needed if that is enough: limits.cpu is now %s.", check.Cores(now))}}
+		return []report.Remedy{report.NoChange(fmt.Sprintf("No change is needed if that is enough: limits.cpu is now %s.", check.Cores(now)))}
 	}
 	if step, _ := d.step(); specLimit(c, d.Container.Name) >= float64(step) {
 		return []report.Remedy{{Summary: fmt.Sprintf("Check why the limit of %s in the pod's spec is not in effect. A resize may be pending.", check.Cores(specLimit(c, d.Container.Name))),
 			Steps: change.Describe(change.Pod(c.Object.Namespace, c.Object.Name))}}
 	}
 	pool, n, tooMany := d.fewerThreads()
-	settable, alternative := tooMany && d.threads.canSet(pool), ""
+	settable := tooMany && d.threads.canSet(pool)
+	var instead []report.Remedy
 	if tooMany && !settable {
-		alternative = " " + d.poolAdvice(pool, n)
+		instead = []report.Remedy{d.poolAlternative(pool, n)}
 	} else if atOnce, _ := d.atOnce(); !tooMany {
-		alternative = d.threads.smoothing(atOnce, d.Limit())
+		instead = d.threads.smoothing(atOnce, d.Limit())
 	}
-	raise := d.raiseRemedy(c, alternative)
+	raise := d.raiseRemedy(c, len(instead) == 0)
 	if d.Container.Name == "" || c.Sandboxed {
-		return []report.Remedy{raise}
+		return append([]report.Remedy{raise}, instead...)
 	}
-	remove, removable := d.removeRemedy(c, alternative)
+	remove, removable := d.removeRemedy(c)
 	if settable {
 		return []report.Remedy{d.threads.warned(d.poolRemedy(c, pool, n), pool), raise, remove}
 	}
 	if tooMany && d.Limit() >= 1 {
-		return []report.Remedy{d.poolSetting(pool, n), raise, remove}
+		if fewer := d.poolSetting(pool, n); len(fewer.Settings)+len(fewer.Steps) > 0 {
+			return []report.Remedy{fewer, raise, remove}
+		}
 	}
 	out := []report.Remedy{raise, remove}
 	// A limit for the bursts would cap nothing if it is all CPUs, and little if it is many times the usage.
 	if step, enough := d.step(); removable && !d.Steady() && enough && (step >= d.cpus && d.cpus > 0 || step > ordinaryStep && float64(step) > 4*d.Limit()) {
 		out[0], out[1] = remove, raise
 	}
-	return append(out, threadAdvice(d)...)
+	if len(instead) == 0 {
+		instead = threadAdvice(d)
+	}
+	return append(out, instead...)
 }
 
-// raiseRemedy is one step to a limit that the runnable threads cannot reach.
-func (d demand) raiseRemedy(c *facts.Pod, alternative string) report.Remedy {
+// raiseRemedy is one step to a limit that the runnable threads cannot reach. With namesPool, it mentions a pool that is larger still.
+func (d demand) raiseRemedy(c *facts.Pod, namesPool bool) report.Remedy {
 	step, enough := d.step()
 	n, how := d.atOnce()
 	to := check.Cores(float64(step))
@@ -74,7 +81,7 @@ func (d demand) raiseRemedy(c *facts.Pod, alternative string) report.Remedy {
 		if pool, ok := d.threads.poolAbove(step, n, d.cpus); ok && d.threads.canSet(pool) {
 			resized = pool
 			summary = fmt.Sprintf("Raise limits.cpu to %s and set %s to match.", to, check.Join(pool.variables))
-		} else if ok && pool.condition == "" && alternative == "" {
+		} else if ok && pool.condition == "" && namesPool {
 			summary += fmt.Sprintf(" Also consider lowering %s to %d.", check.Join(pool.variables), step)
 		}
 	}
@@ -84,21 +91,23 @@ func (d demand) raiseRemedy(c *facts.Pod, alternative string) report.Remedy {
 	if n > 0 && !d.Sampled() && d.Periods > 0 && d.Window != cputime.HistoryPeak {
 		effect += " This is based on averages over the cgroup's lifetime, which mix busy and idle times."
 	}
-	return d.threads.warned(setLimit(c, d.Container.Name, summary+alternative, effect, float64(step), resized.env(step)...), resized)
+	r := setLimit(c, d.Container.Name, summary, effect, float64(step), resized.env(step)...)
+	r.Guessed = !enough
+	return d.threads.warned(r, resized)
 }
 
 // removeRemedy has a command, and is true, only where the limit is known to stay removed.
-func (d demand) removeRemedy(c *facts.Pod, alternative string) (report.Remedy, bool) {
+func (d demand) removeRemedy(c *facts.Pod) (report.Remedy, bool) {
 	const effect = "Without a quota there is no throttling. Runtimes that size their threads by the limit then count the node's CPUs."
 	summary := "Remove limits.cpu. Busy CPUs are still shared by requests.cpu."
 	if !d.Steady() && d.HasUsage {
 		summary = "Remove limits.cpu: the bursts are short, and busy CPUs are still shared by requests.cpu."
 	}
-	if r, ok := fix.RemoveLimit(c, d.Container.Name, summary+alternative, corev1.ResourceCPU); ok {
+	if r, ok := fix.RemoveLimit(c, d.Container.Name, summary, corev1.ResourceCPU); ok {
 		r.Effect = effect
 		return r, true
 	}
-	r := report.Remedy{Summary: "Or remove limits.cpu and keep the request, unless a LimitRange or ResourceQuota requires a limit.", Effect: effect}
+	r := report.Remedy{Summary: "Remove limits.cpu and keep the request, unless a LimitRange or ResourceQuota requires a limit.", Effect: effect}
 	if alloc.QOSClass(c.Object, c.Rules) == corev1.PodQOSGuaranteed {
 		r.Warn(report.CautionSideEffect, "The pod becomes Burstable and cannot have exclusive CPUs.")
 	}
@@ -113,15 +122,19 @@ func (p threadPool) env(n int) []corev1.EnvVar {
 	return out
 }
 
-// poolAdvice names the variables that would size a pool to the limit.
-func (d demand) poolAdvice(pool threadPool, n int) string {
+// poolAlternative names the settings that would size a pool to the limit.
+func (d demand) poolAlternative(pool threadPool, n int) report.Remedy {
 	switch variables := check.Join(pool.variables); {
+	case pool.sizing != nil && d.Limit() < 1:
+		return setting.Fit(*pool.sizing, 1).Instead("With a limit of 1 CPU")
+	case pool.sizing != nil:
+		return setting.Fit(*pool.sizing, uint64(n)).Instead("To keep the limit")
 	case d.Limit() < 1:
-		return fmt.Sprintf("Or set %s to 1 and limits.cpu to 1.", variables)
+		return report.Instead(fmt.Sprintf("To need only 1 CPU, set %s to 1 and limits.cpu to 1.", variables))
 	case pool.condition != "":
-		return fmt.Sprintf("%s, setting %s to %d is enough.", pool.condition, variables, n)
+		return report.Instead(fmt.Sprintf("%s, setting %s to %d is enough.", pool.condition, variables, n))
 	default:
-		return fmt.Sprintf("Or keep the limit, and set %s to %d.", variables, n)
+		return report.Instead(fmt.Sprintf("To keep the limit, set %s to %d.", variables, n))
 	}
 }
 
@@ -134,7 +147,7 @@ func (d demand) poolSetting(pool threadPool, n int) report.Remedy {
 	}
 	switch {
 	case pool.sizing != nil:
-		r = fix.AdviseSetting(*pool.sizing, uint64(n))
+		r = setting.Fit(*pool.sizing, uint64(n)).Remedy(fmt.Sprintf("Run %s at once, which fits the limit.", check.Plural(n, "thread")), corev1.ResourceRequirements{})
 		r.Short, r.Effect = "run fewer threads", d.poolEffect(n)
 	case pool.condition != "":
 		r.Summary = fmt.Sprintf("Keep the limit, and run at most %s at once. %s, set %s to %d.", check.Plural(n, "thread"), pool.condition, check.Join(pool.variables), n)
@@ -171,7 +184,7 @@ func threadAdvice(d demand) []report.Remedy {
 	} else if counted != fits {
 		effect += fmt.Sprintf(" Runtimes that follow the limit round it up to %d threads, which can still reach it.", counted)
 	}
-	return []report.Remedy{{Summary: fmt.Sprintf("Or run no more than %s at once in container %s: %s.", check.Plural(fits, "thread"), d.Container.Name, d.threads.Advice(counted)), Effect: effect}}
+	return []report.Remedy{{Summary: fmt.Sprintf("Run no more than %s at once in container %s: %s.", check.Plural(fits, "thread"), d.Container.Name, d.threads.Advice(counted)), Effect: effect}}
 }
 
 // setLimit gives a container, or the pod where the limit is its, so much CPU.

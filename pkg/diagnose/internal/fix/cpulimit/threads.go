@@ -12,6 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/profile"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/setting"
 	"github.com/noderes/kubectl-noderes/pkg/internal/program"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -160,7 +161,7 @@ func (r Threads) Advice(n int) string {
 	text := ""
 	if r.profile != nil {
 		if s, ok := r.profile.CPU(); ok {
-			text = s.Advice(uint64(n))
+			text = setting.Fit(s, uint64(n)).Clause()
 		}
 	}
 	if text == "" && (r.notGo || r.observed && r.runtime != "") {
@@ -179,16 +180,16 @@ func (r Threads) Advice(n int) string {
 }
 
 // smoothing names the setting for fewer threads where more of them run at once than the limit has CPUs, but fewer would not do more work.
-func (r Threads) smoothing(atOnce int, limit float64) string {
+func (r Threads) smoothing(atOnce int, limit float64) []report.Remedy {
 	if r.profile == nil || float64(atOnce) <= math.Ceil(limit) {
-		return ""
+		return nil
 	}
 	fits := uint64(max(limit, 1))
 	s, known := r.profile.CPU()
 	if !known || !s.Exceeds(fits) {
-		return ""
+		return nil
 	}
-	return fmt.Sprintf(" If you keep the limit instead, %s for shorter stalls.", s.Advice(fits))
+	return []report.Remedy{setting.Fit(s, fits).Instead("For shorter stalls at the present limit")}
 }
 
 // JavaNote says how an older JVM counts CPUs in a container without a limit, "" if that is no concern. Until 8u352, 11.0.17 and

@@ -12,6 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memcg"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/profile"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/setting"
 	"github.com/noderes/kubectl-noderes/pkg/internal/program"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -78,14 +79,20 @@ func ceilingOf(p *profile.Profile, log profile.Log, limit uint64) ceiling {
 		// A heap that ended at about that size shows that nothing overrides the flag.
 		endedAtFlag := lastGC >= heap.Bytes/4*3 && lastGC <= heap.Bytes/4*5
 		h.observed = h.observed || endedAtFlag
-		h.text, h.because = fmt.Sprintf("%s (%s)", Text(heap.Bytes), strings.TrimSuffix(Source(*heap.Flag), ",")), []report.Evidence{heap.Flag.Evidence}
+		h.text, h.because = fmt.Sprintf("%s (%s)", Text(heap.Bytes), strings.TrimSuffix(setting.Source(*heap.Flag), ",")), []report.Evidence{heap.Flag.Evidence}
 		// A heap of that size was never filled, so the unread command line sets a smaller one.
 		overridable := heap.Flag.Source == profile.Env && heap.Flag.Form != program.Variable && heap.Flag.Variable != javaOverride
 		unconfirmed, neverFilled := !h.observed && !p.CommandLineRead, measured && peak.Bytes < heap.Bytes/2
 		if overridable && unconfirmed && neverFilled {
-			h.text = fmt.Sprintf("under %s, the peak usage, so a flag in the image most likely overrides %s", Text(peak.Bytes), Source(*heap.Flag))
+			h.text = fmt.Sprintf("under %s, the peak usage, so a flag in the image most likely overrides %s", Text(peak.Bytes), setting.Source(*heap.Flag))
 			h.Bytes, h.because, h.overridden = peak.Bytes, append(h.because, peak.Because...), true
 		}
+		return h
+	}
+	if known && heap.OfApp {
+		h.text, h.because = fmt.Sprintf("%s, the default of %s", Text(heap.Bytes), p.App.Name), p.Because
+		h.unread = p.UnreadOptions()
+		h.observed = p.App.Verified.Confirmed() && !p.HiddenOptions()
 		return h
 	}
 	if known {
@@ -124,7 +131,7 @@ func heapFull(p *profile.Profile, log profile.Log, limit uint64) (Advice, bool) 
 		return Advice{Cause: "The heap's ceiling is unknown: variables from a ConfigMap or Secret may set it", Because: now.because, Remedies: []report.Remedy{FindHeap(p)}, Assumed: true}, true
 	}
 	a := Advice{Cause: "The heap is capped at " + now.text, Because: now.because, Assumed: now.Flag == nil || now.overridden}
-	heap, raised := HeapFor(runtime, limit), uint64(0)
+	heap, raised := p.HeapFor(limit), uint64(0)
 	goal := fmt.Sprintf("Raise the heap to %s, which fits in the current limit.", Text(heap))
 	if limit > 0 {
 		a.Cause += fmt.Sprintf("; limits.memory is %s", Quantity(limit))
@@ -135,48 +142,63 @@ func heapFull(p *profile.Profile, log profile.Log, limit uint64) (Advice, bool) 
 	}
 	if heap < now.Bytes/2*3 {
 		heap = RoundUp(max(2*now.Bytes, 128*Mi))
+		if maximum := uint64(p.Owner().Memory.Maximum); maximum > 0 && heap > maximum {
+			if heap = maximum; now.Bytes > maximum/10*9 {
+				a.Arithmetic, a.Remedies = "", []report.Remedy{{Summary: fmt.Sprintf("Spread the load over more replicas. %s should not have a heap above %s.", p.Owner().Name, Text(maximum))}}
+				return a, true
+			}
+		}
 		goal, a.Arithmetic = fmt.Sprintf("Raise the heap to %s.", Text(heap)), ""
 		if limit > 0 {
-			raised = max(LimitFor(runtime, heap), limit)
+			raised = max(LimitForHeap(p, heap), limit)
 			goal = fmt.Sprintf("Raise the heap to %s, and limits.memory to %s to hold it.", Text(heap), Quantity(raised))
 			a.Arithmetic = fmt.Sprintf("heap %s + %s for %s = limit %s", Text(heap), Text(raised-heap), p.Runtime.OffHeap, Text(raised))
 		}
 	}
 	dotNetDefault, computed := runtime == program.DotNet && now.Flag == nil, now.Flag != nil && now.Flag.Computed
-	if dotNetDefault || (computed && raised > 0) {
+	growsWithLimit := computed || (now.OfApp && now.FollowsLimit())
+	if dotNetDefault || (growsWithLimit && raised > 0) {
 		raised, a.Arithmetic = StepOn(p.Pod, limit), ""
 		a.Remedies = []report.Remedy{fix.Configure(p.Pod, fmt.Sprintf("Raise limits.memory to %s. The heap grows with it.", Quantity(raised)), change.Resources{Container: p.Container.Name, Own: Resources(p.Container.Resources, raised)})}
 	} else {
 		a.Remedies = largerHeap(p, now, heap, goal, limit, raised)
 	}
+	a.Remedies[0].Guessed = raised > limit
 	a.Remedies[0] = Warn(a.Remedies[0], "If the larger heap fills too, look for a leak in a heap dump.")
 	return a, true
 }
 
 // largerHeap sets the heap in the place that determines it now, or may.
 func largerHeap(p *profile.Profile, now ceiling, heap uint64, goal string, limit, raised uint64) []report.Remedy {
-	setting, _ := p.Runtime.Setting(program.HeapMax)
+	s, _ := p.Runtime.Setting(program.HeapMax)
 	_, misplaced := p.IgnoredHeap()
+	jvm := p.Runtime.Name == program.JVM
+	// The heap that filled was within the limit, so whatever set it, an override of that size cannot shrink it.
+	cannotShrink := jvm && limit > 0 && heap >= limit
 	edit := setHeap(p, now.Heap, heap, now.observed)
-	switch jvm := p.Runtime.Name == program.JVM; {
+	switch {
 	case misplaced:
+	case cannotShrink && !now.observed && p.App.Name == "" && !fix.Managed(p.Pod):
+		edit = setJVM(p, nil, heapRoles(), setting.Sized(s, heap))
 	case now.overridden && !jvm:
-		edit = Edit{profile: p, options: []Option{Sized(setting, heap)}, where: "the image's entrypoint"}
+		edit = setting.In(p, setting.InEntrypoint, setting.Sized(s, heap))
 	case now.hidden:
-		edit = Edit{profile: p, options: []Option{Sized(setting, heap)}, where: "the node command line, which overrides NODE_OPTIONS"}
+		edit = setting.In(p, "the node command line, which overrides NODE_OPTIONS", setting.Sized(s, heap))
 	case now.assumed && jvm && p.App.Name == "":
 		// Unlike an override, a percentage cannot shrink a larger heap that the image sets.
 		percent, _ := p.Runtime.Setting(program.HeapPercent)
-		edit = setOptions(p, "JAVA_TOOL_OPTIONS", nil, Option{percent, fmt.Sprintf("%d.0", (heap*100+Mi)/max(raised, limit))})
+		edit = setting.InVariable(p, "JAVA_TOOL_OPTIONS", nil, setting.Option{Setting: percent, Value: fmt.Sprintf("%d.0", (heap*100+Mi)/max(raised, limit))}).OnlyIf(false)
 	}
-	instead := uint64(0)
-	if now.FollowsLimit() || (now.Flag == nil && p.Runtime.HeapPercent > 0) {
-		instead = max(2*min(limit, largest), Gi) // the default heap is about the same under all smaller limits
+	remedies := []report.Remedy{Apply(p, edit.Raising(), goal, raised)}
+	runtimeDefault := now.Flag == nil && !now.OfApp && p.Runtime.HeapPercent > 0
+	if raised == 0 && (now.FollowsLimit() || runtimeDefault) {
+		// The default heap is about the same under all smaller limits.
+		need := Need{Limit: max(2*min(limit, largest), Gi), Why: "the heap grows with it."}
+		remedies = Choice{Edit: edit.Raising(), Goal: goal, Leads: true, Need: &need, If: "To leave the heap options as they are"}.Remedies(p)
 	}
-	remedies := edit.OrRaise(edit.Remedy(goal, raised), instead)
 	assumedDefault := !now.observed && now.Flag == nil && !now.hidden
-	if assumedDefault && !misplaced {
-		remedies[0].Warn(report.CautionPrecondition, fmt.Sprintf("If the image passes %s, raise that instead.", setting.Name))
+	if assumedDefault && !misplaced && !cannotShrink {
+		remedies[0].Warn(report.CautionPrecondition, fmt.Sprintf("This has no effect if the image passes %s.", s.Name))
 	}
 	return remedies
 }
@@ -213,12 +235,12 @@ func FindHeap(p *profile.Profile) report.Remedy {
 func jvmPool(p *profile.Profile, role program.Role, what string, limit, logged uint64) (Advice, bool) {
 	var a Advice
 	var flag *profile.Flag
-	setting, _ := p.Runtime.Setting(role)
+	s, _ := p.Runtime.Setting(role)
 	now := min(logged, largest)
 	a.Cause = fmt.Sprintf("The JVM caps %s at %s", what, Text(now))
 	if f, ok := p.Flag(role); ok && f.Bytes > 0 {
 		now, flag, a.Because = min(f.Bytes, largest), &f, []report.Evidence{f.Evidence}
-		a.Cause = fmt.Sprintf("The JVM caps %s at %s (%s)", what, Text(now), Source(f))
+		a.Cause = fmt.Sprintf("The JVM caps %s at %s (%s)", what, Text(now), setting.Source(f))
 	}
 	if now == 0 {
 		return a, false
@@ -230,28 +252,28 @@ func jvmPool(p *profile.Profile, role program.Role, what string, limit, logged u
 		goal = fmt.Sprintf("Raise the cap to %s, and limits.memory to %s to hold it.", Text(size), Quantity(raised))
 		a.Arithmetic = fmt.Sprintf("limit %s + (%s − %s) ≈ %s", Text(limit), Text(size), Text(now), Text(raised))
 	}
-	a.Remedies = []report.Remedy{setJVM(p, flag, nil, Sized(setting, size)).OnlyIf(p.Observed(flag)).Remedy(goal, raised)}
+	a.Remedies = []report.Remedy{Apply(p, setJVM(p, flag, nil, setting.Sized(s, size)).OnlyIf(p.Observed(flag)).Raising(), goal, raised)}
 	return a, true
 }
 
 // scriptMemory doubles what PHP lets one script allocate, and raises the limit if that would not hold it.
 func scriptMemory(p *profile.Profile, limit, logged uint64) (Advice, bool) {
-	setting, ok := p.Runtime.Setting(program.ScriptMemory)
+	s, ok := p.Runtime.Setting(program.ScriptMemory)
 	if !ok || logged == 0 {
 		return Advice{}, false
 	}
 	now := min(logged, largest)
 	size, raised := RoundUp(2*now), uint64(0)
-	a := Advice{Cause: fmt.Sprintf("%s is %s", setting.Name, Text(now))}
-	goal := fmt.Sprintf("Raise %s.", setting.Name)
+	a := Advice{Cause: fmt.Sprintf("%s is %s", s.Name, Text(now))}
+	goal := fmt.Sprintf("Raise %s.", s.Name)
 	if limit > 0 {
 		a.Cause += fmt.Sprintf("; limits.memory is %s", Quantity(limit))
 	}
 	if limit > 0 && WithHeadroom(size) > limit {
 		raised = WithHeadroom(size)
-		goal = fmt.Sprintf("Raise %s, and limits.memory to %s to hold it.", setting.Name, Quantity(raised))
+		goal = fmt.Sprintf("Raise %s, and limits.memory to %s to hold it.", s.Name, Quantity(raised))
 	}
-	a.Remedies = []report.Remedy{Warn(Set(p, Sized(setting, size)).Remedy(goal, raised), "Each PHP process may use that much.")}
+	a.Remedies = []report.Remedy{Warn(Apply(p, setting.Set(p, setting.Sized(s, size)).Raising(), goal, raised), "Each PHP process may use that much.")}
 	return a, true
 }
 

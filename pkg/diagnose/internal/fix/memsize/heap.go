@@ -1,10 +1,11 @@
 package memsize
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/profile"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/setting"
 	"github.com/noderes/kubectl-noderes/pkg/internal/program"
 )
 
@@ -16,74 +17,104 @@ func heapRoles() []program.Role {
 }
 
 // SetHeap sets a runtime's heap ceiling.
-func SetHeap(p *profile.Profile, now profile.Heap, heap uint64) Edit {
+func SetHeap(p *profile.Profile, now profile.Heap, heap uint64) setting.Edit {
 	return setHeap(p, now, heap, p.Observed(now.Flag))
 }
 
-func setHeap(p *profile.Profile, now profile.Heap, heap uint64, observed bool) Edit {
-	s, own := p.Owner().Setting(program.HeapMax)
-	if now.Flag != nil && now.Flag.Script && now.Flag.Role == program.HeapMax {
-		s = now.Flag.Setting
-	} else if !own {
-		s, _ = p.Runtime.Setting(program.HeapMax)
-	}
-	options := append(companions(p, s, now.Bytes, heap), Sized(s, heap))
-	var e Edit
+func setHeap(p *profile.Profile, now profile.Heap, heap uint64, observed bool) setting.Edit {
+	s := heapSetting(p, now.Flag)
+	options := append(companions(p, s, now.Bytes, heap), setting.Sized(s, heap))
+	var e setting.Edit
 	switch {
 	case s.Form == program.Variable:
 		slices.Reverse(options)
-		return Set(p, options...)
+		return setting.Set(p, options...).OnlyIf(observed || !s.Script)
+	case now.Flag != nil && now.Flag.Source == profile.ConfigMap:
+		e = setting.InPlaceOf(p, now.Flag, options...)
 	case p.Runtime.Name == program.JVM:
 		e = setJVM(p, now.Flag, heapRoles(), options...)
 	case now.Flag == nil:
-		e = setOptions(p, "NODE_OPTIONS", heapRoles(), options...)
+		e = setting.InVariable(p, "NODE_OPTIONS", heapRoles(), options...)
 	case now.Flag.Source == profile.Env:
-		e = setOptions(p, now.Flag.Variable, heapRoles(), options...)
+		e = setting.InVariable(p, now.Flag.Variable, heapRoles(), options...)
 	case now.Flag.Role == program.HeapPercent: // it overrides the size, wherever that is set
-		e = Edit{profile: p, options: options, where: "place of " + now.Flag.Name + " on the node command line"}
+		e = setting.In(p, "place of "+now.Flag.Name+" on the node command line", options...)
 	default:
-		e = Set(p, options...)
+		e = setting.Set(p, options...)
 	}
 	e = e.OnlyIf(observed)
-	if _, misplaced := p.IgnoredHeap(); misplaced && now.Flag == nil && len(e.env) == 0 {
-		return Edit{profile: p, options: options, where: "the command line, before " + p.Runtime.Launcher.Main}
+	if _, misplaced := p.IgnoredHeap(); misplaced && now.Flag == nil && !e.HasCommand() {
+		return setting.In(p, "the command line, before "+p.Runtime.Launcher.Main, options...)
 	}
 	return e
 }
 
+// heapSetting is the one that was seen, or else the one that this image reads.
+func heapSetting(p *profile.Profile, now *profile.Flag) program.Setting {
+	ofRuntime, _ := p.Runtime.Setting(program.HeapMax)
+	switch {
+	case now != nil && now.Script && now.Role == program.HeapMax:
+		return now.Setting
+	case now != nil && now.Source != profile.CommandLine:
+		return ofRuntime
+	}
+	if s, ok := p.Preferred(program.HeapMax); ok {
+		return s
+	}
+	return ofRuntime
+}
+
+// LimitForHeap is the limit that suits a heap, also where the application wants only a share of the limit for it.
+func LimitForHeap(p *profile.Profile, heap uint64) uint64 {
+	limit := LimitFor(p.Runtime.Name, heap)
+	if own := p.Owner().Memory; own.Role == program.HeapMax && own.Share > 0 {
+		return max(limit, RoundUp(min(heap, largest)*100/own.Share))
+	}
+	return limit
+}
+
 // companions are the settings that must change with s, from a size of now, 0 if unknown. An -Xms above -Xmx stops the JVM from
 // starting, and one that equals it was chosen to.
-func companions(p *profile.Profile, s program.Setting, now, size uint64) []Option {
-	var out []Option
+func companions(p *profile.Profile, s program.Setting, now, size uint64) []setting.Option {
+	var out []setting.Option
 	for _, name := range s.Companions {
 		companion, _ := program.Named(name)
 		f, seen := p.Flag(companion.Role)
 		tooLargeOrEqual := seen && (f.Bytes > size || f.Bytes == now)
-		mayBeOnCommandLine := !p.CommandLineRead && (now == 0 || size <= now)
+		mayBeOnCommandLine := !p.CommandLineKnown() && (now == 0 || size <= now)
 		hidden := !seen && p.HiddenOptions()
-		mayBeLarger := mayBeOnCommandLine || (hidden && (now == 0 || size < now))
+		shrinks := now == 0 || size < now
+		mayBeLarger := mayBeOnCommandLine || (hidden && shrinks)
 		if p.Owner().EqualCompanions || tooLargeOrEqual || mayBeLarger {
-			out = append(out, Sized(companion, size))
+			out = append(out, setting.Sized(companion, size))
 		}
 	}
 	return out
 }
 
-// setJVM sets JVM options in the application's own variable, else in the one that has the flag now if that is known to be in
-// effect, and else in _JAVA_OPTIONS.
-func setJVM(p *profile.Profile, now *profile.Flag, replaced []program.Role, options ...Option) Edit {
-	if own := p.Owner(); own.RunsOn != "" && len(own.Options) > 0 {
-		return setOptions(p, own.Options[0].Name, replaced, options...)
-	}
-	if now != nil && now.Source == profile.Env {
+// setJVM sets JVM options where the flag was seen, if that place is known to be in effect. Otherwise it takes the application's
+// own variable, and else _JAVA_OPTIONS.
+func setJVM(p *profile.Profile, now *profile.Flag, replaced []program.Role, options ...setting.Option) setting.Edit {
+	override := setting.InVariable(p, javaOverride, replaced, options...).Because(javaOverride + " overrides the JVM's other options.")
+	own, hasOwn := p.OwnOptions()
+	// A chart has no place for a further variable, and an application's tools would read it too.
+	staysInPlace := hasOwn || fix.Managed(p.Pod)
+	switch {
+	case now != nil && now.Source == profile.Args && staysInPlace:
+		return setting.InPlaceOf(p, now, options...)
+	case now != nil && now.Source == profile.Args:
+		return setting.InPlaceOf(p, now, options...).Otherwise(override)
+	case now != nil && now.Source == profile.Env:
 		// The command line beats the variables that the JVM reads by itself, but not those that a start script puts there.
 		o, _ := program.OptionsNamed(now.Variable)
-		_, complete := wordsOf(p, now.Variable)
-		if wins := p.CommandLineKnown() || o.Script; (wins && complete) || o.Overrides {
-			return setOptions(p, now.Variable, replaced, options...)
+		inPlace := setting.InVariable(p, now.Variable, replaced, options...)
+		wins, editable := p.CommandLineKnown() || o.Script, inPlace.HasCommand() || staysInPlace
+		if o.Overrides || (wins && editable) {
+			return inPlace
 		}
 	}
-	e := setOptions(p, javaOverride, replaced, options...)
-	e.note = fmt.Sprintf("%s overrides the JVM's other options.", javaOverride)
-	return e
+	if hasOwn {
+		return setting.InVariable(p, own.Name, replaced, options...)
+	}
+	return override
 }

@@ -19,6 +19,8 @@ type Need struct {
 	Limit uint64
 	// Why is the reason for that value, or advice that goes with the step.
 	Why string
+	// If makes the fix an alternative, and says when to choose it: "If the app needs all 512Mi".
+	If string
 	// Replicas is the peak of healthy replicas in the history. Those whose cgroups were read are added.
 	Replicas Replicas
 }
@@ -34,8 +36,6 @@ func Headroom(limit uint64) Need {
 	return Need{Limit: max(limit/2*3, limit+fix.WholeSteps), Why: "that leaves headroom above the current usage."}
 }
 
-const demandUnknown = "this is a generous guess: the real demand is unknown."
-
 // Raise is the fix that raises the memory limit of a container, or of its pod, together with the request, to no more than the node
 // has for pods. It is false where no limit is set.
 func Raise(c *facts.Pod, k facts.Container, podLevel bool, need Need) (report.Remedy, bool) {
@@ -50,15 +50,15 @@ func Raise(c *facts.Pod, k facts.Container, podLevel bool, need Need) (report.Re
 	if limit == 0 {
 		return report.Remedy{}, false
 	}
-	guess := need.Limit == 0
-	want := RoundUp(need.Limit)
+	guess, demandUnknown := need.Limit == 0, fmt.Sprintf("demand above %s is unknown.", now.Limits.Memory())
+	want, measured := RoundUp(need.Limit), need.Limit > limit
 	if want <= limit {
 		want = StepOn(c, limit)
 	}
 	if replicas := healthyReplicas(c, k.Name, need.Replicas); guess && !podLevel && replicas.Count > 0 {
 		peaked := fmt.Sprintf("%s peaked at %s.", facts.HealthyReplicas(replicas.Count), check.Bytes(replicas.Peak))
 		if replicas.Peak > limit {
-			want, need.Why = WithHeadroom(replicas.Peak), peaked
+			want, need.Why, measured = WithHeadroom(replicas.Peak), peaked, true
 		} else { // this replica is not like them
 			need.Why = strings.TrimSuffix(cmp.Or(need.Why, demandUnknown), ".") + "; " + peaked
 		}
@@ -91,10 +91,15 @@ func Raise(c *facts.Pod, k facts.Container, podLevel bool, need Need) (report.Re
 		andRequest = ", and the request to " + amounts.Requests.Memory().String()
 	}
 	summary := fmt.Sprintf("Raise %s to %s%s. %s", field, amounts.Limits.Memory(), andRequest, check.Sentence(cmp.Or(need.Why, demandUnknown)))
-	if podLevel {
-		return fix.ChangePod(c, summary, amounts.Requests, amounts.Limits), true
+	if need.If != "" {
+		summary = fmt.Sprintf("%s, raise %s to %s.", need.If, field, amounts.Limits.Memory())
 	}
-	return fix.Change(c, k.Name, summary, amounts.Requests, amounts.Limits), true
+	r := fix.Change(c, k.Name, summary, amounts.Requests, amounts.Limits)
+	if podLevel {
+		r = fix.ChangePod(c, summary, amounts.Requests, amounts.Limits)
+	}
+	r.Guessed, r.Alternative = !measured, need.If != ""
+	return r, true
 }
 
 // healthyReplicas adds the replicas whose cgroups were read. One that reached its limit is left out, as page cache fills any.

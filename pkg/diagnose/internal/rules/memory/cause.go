@@ -173,16 +173,19 @@ func (u full) neverReady() bool {
 // shortRun reports whether the killed run may still have been starting. That is a reason for caution, not evidence of a start.
 func (u full) shortRun() bool { return (u.life > 0 && u.life < startup) || u.neverReady() }
 
-// raise is the fix that sets a higher limit.
-func (u full) raise(need memsize.Need) []report.Remedy {
-	if r, ok := memsize.Raise(u.Pod, u.Container, u.podLevel, need); ok {
-		return []report.Remedy{r}
+// raise is the fix that sets a higher limit, with its alternatives.
+func (u full) raise(need memsize.Need, instead ...report.Remedy) []report.Remedy {
+	r, ok := memsize.Raise(u.Pod, u.Container, u.podLevel, need)
+	if !ok {
+		r = report.Remedy{Summary: "Raise limits.memory or reduce memory usage."}
 	}
-	return []report.Remedy{{Summary: "Raise limits.memory or reduce memory usage."}}
+	return append([]report.Remedy{r}, instead...)
 }
 
-// step is the next limit to try, as text.
-func (u full) step() string { return memsize.Quantity(memsize.StepOn(u.Pod, u.limit)).String() }
+// toStay is the alternative to a higher limit.
+func (u full) toStay(clause string) report.Remedy {
+	return report.Instead(memsize.StayAt(u.limit) + ", " + clause + ".")
+}
 
 // warned gives the first remedy the risk of its numbers.
 func warned(remedies []report.Remedy, format string, args ...any) []report.Remedy {
@@ -190,17 +193,15 @@ func warned(remedies []report.Remedy, format string, args ...any) []report.Remed
 	return remedies
 }
 
-// more is the need of a container whose demand is unknown, with advice to go with the new limit.
-func (u full) more(advice string) memsize.Need {
+// more is the need of a container whose demand is unknown.
+func (u full) more() memsize.Need {
 	if held := u.limit + u.swapped; memsize.WithHeadroom(held) > memsize.StepOn(u.Pod, u.limit) {
 		return memsize.Need{Limit: memsize.WithHeadroom(held), Why: fmt.Sprintf("including swap, the container already used %s.", check.Bytes(held))}
 	}
-	var need memsize.Need
 	if !u.killed && !u.stalled {
-		need = memsize.Headroom(u.limit)
+		return memsize.Headroom(u.limit)
 	}
-	need.Why = cmp.Or(advice, need.Why)
-	return need
+	return memsize.Need{}
 }
 
 // experiment is one raise that distinguishes bounded from unbounded growth. It is empty if no higher limit can be set.
@@ -215,7 +216,7 @@ func (u full) experiment(bounded, find string) []report.Remedy {
 
 // unknownDemand is what remains: the program needs more than the limit, and nothing shows how much.
 func unknownDemand(u full) cause {
-	why := cause{remedies: u.raise(u.more(u.orSetting()))}
+	why := cause{remedies: u.raise(u.more(), u.settingInstead()...)}
 	if !u.killed {
 		return why
 	}
@@ -250,7 +251,7 @@ func unknownDemand(u full) cause {
 		why.remedies = warned(why.remedies, "If usage keeps growing afterwards, it is a leak, which no limit fixes.")
 	}
 	if goLimit, ok := u.goLimit(); ok {
-		why.remedies = warned(why.remedies, "If the live heap is smaller, %s alone is enough.", goLimit)
+		why.remedies = append(why.remedies, report.Instead(fmt.Sprintf("If the live heap is smaller than the limit, %s alone is enough.", goLimit)))
 	}
 	return why
 }

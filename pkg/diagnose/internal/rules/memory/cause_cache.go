@@ -13,6 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/profile"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/setting"
 	"github.com/noderes/kubectl-noderes/pkg/internal/program"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -90,12 +91,19 @@ func sharedBuffers(u full) (cause, bool) {
 	why := cause{reason: reasonSharedBuffers, shortFix: "lower shared_buffers", confidence: provenIf(seen && filled), because: u.Because,
 		text: "Most likely PostgreSQL's shared_buffers is too large for the limit", arithmetic: fmt.Sprintf("25%% of %s = %s", memsize.Text(u.limit), memsize.Text(fits))}
 	s, _ := u.Runtime.Setting(program.SharedBuffers)
-	why.remedies = []report.Remedy{memsize.Set(u.Profile, memsize.Sized(s, fits)).Remedy("Give the buffer pool a quarter of the limit.", 0)}
+	// Shared memory that fills the limit is evidence of the pool, even if its size was not seen.
+	choice := memsize.Choice{Edit: setting.Set(u.Profile, setting.Sized(s, fits)), Goal: "Give the buffer pool a quarter of the limit.", Leads: true, Need: &memsize.Need{}, If: "To keep its size"}
 	if seen {
-		why.text, why.because = memsize.Source(flag)+" is too large for the limit", append(slices.Clip(why.because), flag.Evidence)
-		why.remedies = warned(why.remedies, "To keep the current size, set limits.memory to at least %s instead.", memsize.Quantity(memsize.RoundUp(flag.Bytes/2*3)))
+		why.text, why.because = setting.Source(flag)+" is too large for the limit", append(slices.Clip(why.because), flag.Evidence)
+		choice.Need = needOfCache(flag.Bytes)
 	}
+	why.remedies = choice.Remedies(u.Profile)
 	return why, true
+}
+
+// needOfCache is the limit that holds a cache of a fixed size.
+func needOfCache(size uint64) *memsize.Need {
+	return &memsize.Need{Limit: memsize.RoundUp(size / 2 * 3), Why: fmt.Sprintf("that holds the %s, and half as much for the rest of the program.", memsize.Text(size))}
 }
 
 // cacheTooLarge: a cache fills the size that it is given. Half of the limit leaves the rest for connections, fragmentation and forks.
@@ -106,7 +114,7 @@ func cacheTooLarge(u full) (cause, bool) {
 		return cause{}, false
 	}
 	why := cause{reason: reasonCacheExceedsLimit, shortFix: "shrink the cache", because: []report.Evidence{flag.Evidence},
-		text: fmt.Sprintf("%s lets the cache grow to %s, and the program needs memory beyond that", memsize.Source(flag), memsize.Text(flag.Bytes))}
+		text: fmt.Sprintf("%s lets the cache grow to %s, and the program needs memory beyond that", setting.Source(flag), memsize.Text(flag.Bytes))}
 	if minimum := uint64(flag.Minimum); fits < minimum {
 		raised := max(memsize.RoundUp(2*minimum), memsize.StepOn(u.Pod, u.limit))
 		why.shortFix = "raise the memory limit"
@@ -115,12 +123,12 @@ func cacheTooLarge(u full) (cause, bool) {
 			return why, true
 		}
 		goal := fmt.Sprintf("Raise limits.memory to %s, and give the cache half of it.", memsize.Quantity(raised))
-		why.remedies = []report.Remedy{memsize.Set(u.Profile, memsize.Sized(flag.Setting, raised/2)).Remedy(goal, raised)}
+		why.remedies = []report.Remedy{memsize.Apply(u.Profile, setting.Set(u.Profile, setting.Sized(flag.Setting, raised/2)), goal, raised)}
 		return why, true
 	}
-	edit, keeps := memsize.Set(u.Profile, memsize.Sized(flag.Setting, fits)), memsize.RoundUp(flag.Bytes/2*3)
 	why.arithmetic = fmt.Sprintf("50%% of %s = %s", memsize.Text(u.limit), memsize.Text(fits))
-	why.remedies = edit.OrRaise(memsize.Warn(edit.Remedy("Give the cache half of the limit.", 0), "To keep the current size, set limits.memory to at least %s instead.", memsize.Quantity(keeps)), keeps)
+	why.remedies = memsize.Choice{Edit: setting.Set(u.Profile, setting.Sized(flag.Setting, fits)), Goal: "Give the cache half of the limit.",
+		Leads: u.AtCap(flag.Setting).KeepsServing(), Need: needOfCache(flag.Bytes), If: "To keep its size"}.Remedies(u.Profile)
 	return why, true
 }
 
@@ -149,8 +157,17 @@ func unboundedCache(u full) (cause, bool) {
 	}
 	size, _ := u.Runtime.Setting(program.CacheMax)
 	policy, _ := u.Runtime.Setting(program.EvictionPolicy)
-	fix := memsize.Set(u.Profile, memsize.Sized(size, fits), memsize.Option{Setting: policy, Value: "allkeys-lru"}).Remedy("Bound the data set.", 0)
-	fix.Warn(report.CautionDataLoss, "allkeys-lru deletes keys, so unless Redis is a cache, keep noeviction and size the limit for the data.")
-	why.remedies = []report.Remedy{fix}
+	options := []setting.Option{setting.Sized(size, fits)}
+	chosen := u.Effective(policy).Flag != nil
+	if !chosen {
+		options = append(options, setting.Option{Setting: policy, Value: "allkeys-lru"})
+	}
+	// A policy that was chosen stays, and with noeviction the cap would reject writes.
+	evicts := !chosen || u.AtCap(size).KeepsServing()
+	why.remedies = memsize.Choice{Edit: setting.Set(u.Profile, options...), Goal: "Bound the data set at half of the limit.", Leads: evicts, Need: &memsize.Need{},
+		If: "If Redis must keep all keys"}.Remedies(u.Profile)
+	if !chosen {
+		why.remedies[0].Warn(report.CautionDataLoss, "allkeys-lru deletes keys, so use it only if Redis is a cache.")
+	}
 	return why, true
 }

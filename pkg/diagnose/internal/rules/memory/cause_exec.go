@@ -65,16 +65,17 @@ func execCopy(u full) (cause, bool) {
 	by := "exec " + strings.Join(fields, " or ")
 	why := cause{reason: reasonExecProbeCopy, shortFix: "raise the memory limit", confidence: report.Likely, because: because,
 		text: fmt.Sprintf("The %s most likely starts %s, which held %s beside the application's %s", by, quoteName(second.Name), memsize.Text(second.Private()), memsize.Text(application))}
-	need := u.more(fmt.Sprintf("or keep the limit, and replace the %s with a check that starts no large program, such as an httpGet probe.", by))
+	need := u.more()
 	if original > 0 {
 		why.text = fmt.Sprintf("The %s most likely starts a second %s, which held %s beside the first one's %s", by, quoteName(second.Name), memsize.Text(second.Private()), memsize.Text(original))
 	}
 	// The copy was still loading, so the original is the better measure, unless that may have been loading too.
 	if copies := max(atOnce, uint64(len(entered))); original > second.Private()/4*5 && !u.neverReady() && original < u.limit {
 		need.Limit = min(memsize.WithHeadroom(saturated(application, copies*original)), memsize.StepOn(u.Pod, u.limit))
+		need.Why = "that holds the application and its copies."
 		why.arithmetic = fmt.Sprintf("%s + %d × %s + 25%% ≈ %s", memsize.Text(application), copies, memsize.Text(original), memsize.Text(need.Limit))
 	}
-	why.remedies = u.raise(need)
+	why.remedies = u.raise(need, u.toStay(fmt.Sprintf("replace the %s with a check that starts no large program, such as an httpGet probe", by)))
 	return why, true
 }
 

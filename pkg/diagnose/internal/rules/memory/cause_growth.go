@@ -58,11 +58,10 @@ func unboundedGrowth(u full) (cause, bool) {
 		why.text = fmt.Sprintf("%s: usage has grown %s since the start %s ago", either, rate(t), check.Lasted(t.Age))
 	}
 	if u.killed || float64(t.Now) >= nearLimit*float64(u.limit) { // with room left, the present limit is the test
-		find := "find it with " + tool
+		why.remedies, why.shortFix = append(u.experiment("it was a cache", "find it with "+tool), why.remedies...), "raise the limit as a test"
 		if sized {
-			find += ", or " + s.Advice(u.limit)
+			why.remedies = append(why.remedies, u.settingInstead()...)
 		}
-		why.remedies, why.shortFix = append(u.experiment("it was a cache", find), why.remedies...), "raise the limit as a test"
 	}
 	return why, true
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/profile"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/setting"
 	"github.com/noderes/kubectl-noderes/pkg/internal/program"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -20,7 +21,9 @@ func (u full) heapFills() bool {
 	if len(u.processes) == 0 || u.processes[0].Runtime == u.Runtime.Name {
 		return true
 	}
-	return u.Runtime.Name == program.Go || u.Basis == profile.ByProcess
+	// A name that the table does not know is no evidence against a runtime that the pod spec or the log shows.
+	renamed := u.processes[0].Runtime == "" && u.Basis > profile.ByImage
+	return renamed || u.Runtime.Name == program.Go || u.Basis == profile.ByProcess
 }
 
 // heapTooLarge: the heap ceiling leaves too little for what the runtime keeps outside the heap. A runtime collects garbage by its
@@ -28,7 +31,7 @@ func (u full) heapFills() bool {
 func heapTooLarge(u full) (cause, bool) {
 	runtime := u.Runtime.Name
 	heap, known := u.Heap(u.limit)
-	fits := memsize.HeapFor(runtime, u.limit)
+	fits := u.HeapFor(u.limit)
 	// The default heap of a JVM is a quarter of the limit and rarely fills it, so a flag that was not seen is the likelier cause.
 	killedJVM := runtime == program.JVM && u.Basis > profile.ByImage && u.killed
 	unseen := killedJVM && heap.Flag == nil && !u.CommandLineKnown()
@@ -37,49 +40,53 @@ func heapTooLarge(u full) (cause, bool) {
 		return cause{}, false
 	}
 	why := cause{reason: reasonHeapExceedsLimit, shortFix: "fit the heap to the limit", because: u.Because}
-	risk, instead := "If the app needs a larger heap, set limits.memory to "+u.step()+" instead.", memsize.StepOn(u.Pod, u.limit)
+	choice := memsize.Choice{Goal: fmt.Sprintf("Cap the heap at %s, which leaves the rest of the limit for off-heap memory.", memsize.Text(fits)), Leads: true, If: "If the app needs a larger heap"}
 	if unseen {
-		heap, why.confidence = profile.Heap{}, report.Likely
+		why.confidence, choice.Need = report.Likely, &memsize.Need{}
 		why.text = "Most likely -Xmx or MaxRAMPercentage lets the JVM outgrow the limit; its command line was not read"
 		s, _ := u.Memory()
-		if size := s.FixedSize(); size > fits && s.Flag == nil {
-			instead = max(instead, memsize.LimitFor(runtime, size))
+		switch size := s.FixedSize(); {
+		case size > fits && s.Flag == nil:
+			choice.Need = u.needOfHeap(size)
 			why.text = fmt.Sprintf("%s, which is too large for the limit; its command line was not read", s.Origin())
-		} else if s.ByNode() {
-			instead, why.text = 0, s.Origin()+"; its command line was not read"
+		case s.ByNode():
+			choice.Need, why.text = nil, s.Origin()+"; its command line was not read"
 		}
+		heap = profile.Heap{}
 	} else {
 		why.because = append(slices.Clip(why.because), heap.Flag.Evidence)
-		why.text = fmt.Sprintf("%s allows a heap of %s, which leaves nothing for off-heap memory", memsize.Source(*heap.Flag), memsize.Text(heap.Bytes))
+		why.text = fmt.Sprintf("%s allows a heap of %s, which leaves nothing for off-heap memory", setting.Source(*heap.Flag), memsize.Text(heap.Bytes))
 		if heap.Bytes < u.limit {
-			why.text = fmt.Sprintf("%s allows a heap of %s, which leaves only %s for off-heap memory", memsize.Source(*heap.Flag), memsize.Text(heap.Bytes), memsize.Text(u.limit-heap.Bytes))
+			why.text = fmt.Sprintf("%s allows a heap of %s, which leaves only %s for off-heap memory", setting.Source(*heap.Flag), memsize.Text(heap.Bytes), memsize.Text(u.limit-heap.Bytes))
 		}
 		why.confidence = provenIf(u.CommandLineRead)
-		instead = memsize.LimitFor(runtime, heap.Bytes)
-		risk = fmt.Sprintf("If the app needs all %s, set limits.memory to %s instead.", memsize.Text(heap.Bytes), memsize.Quantity(instead))
-		if heap.FollowsLimit() {
-			risk, instead = "If the app needs a larger heap, raise the heap and limits.memory together.", 0
+		if !heap.FollowsLimit() {
+			choice.Need, choice.If = u.needOfHeap(heap.Bytes), "If the app needs all "+memsize.Text(heap.Bytes)
 		}
 	}
-	goal, raised := fmt.Sprintf("Cap the heap at %s.", memsize.Text(fits)), uint64(0)
+	limit := u.limit
 	if fits == 0 { // the runtime alone needs the limit
-		raised = memsize.StepOn(u.Pod, u.limit)
-		if fits = memsize.HeapFor(runtime, raised); fits == 0 {
+		limit = memsize.StepOn(u.Pod, u.limit)
+		if fits = u.HeapFor(limit); fits == 0 {
 			return cause{}, false
 		}
-		goal = fmt.Sprintf("Raise limits.memory to %s and cap the heap at %s.", memsize.Quantity(raised), memsize.Text(fits))
 	}
-	limit := max(raised, u.limit)
 	why.arithmetic = fmt.Sprintf("limit %s − %s for %s = heap %s", memsize.Text(limit), memsize.Text(limit-fits), u.Runtime.OffHeap, memsize.Text(fits))
-	edit := memsize.SetHeap(u.Profile, heap, fits)
-	fix := edit.Remedy(goal, raised)
-	if raised == 0 {
-		fix = memsize.Warn(fix, "%s", risk)
+	choice.Edit = memsize.SetHeap(u.Profile, heap, fits)
+	if limit > u.limit {
+		goal := fmt.Sprintf("Raise limits.memory to %s and cap the heap at %s.", memsize.Quantity(limit), memsize.Text(fits))
+		why.remedies = []report.Remedy{memsize.Apply(u.Profile, choice.Edit, goal, limit)}
+		return why, true
 	}
-	if why.remedies = edit.OrRaise(fix, instead); unseen && len(why.remedies) > 1 {
-		why.remedies[0].Warn(report.CautionPrecondition, "A heap that is a percentage of the limit grows with it. In that case, cap the heap instead.")
+	if why.remedies = choice.Remedies(u.Profile); unseen && len(why.remedies) > 1 && choice.Need.Limit == 0 {
+		why.remedies[0].Warn(report.CautionPrecondition, "This does not help if the heap is a percentage of the limit.")
 	}
 	return why, true
+}
+
+// needOfHeap is the limit that holds a heap of a fixed size.
+func (u full) needOfHeap(heap uint64) *memsize.Need {
+	return &memsize.Need{Limit: memsize.LimitForHeap(u.Profile, heap), Why: fmt.Sprintf("that holds the heap of %s and off-heap memory.", memsize.Text(heap))}
 }
 
 // offHeap: the heap ceiling fits, so the rest of the runtime needs more than it was left.
@@ -95,7 +102,8 @@ func offHeap(u full) (cause, bool) {
 		raised := memsize.StepOn(u.Pod, u.limit)
 		why.reason, why.text = reasonLiveHeap, fmt.Sprintf("Usage exceeded %s, so it is live data, not garbage", by)
 		goal := fmt.Sprintf("Raise limits.memory to %s, and GOMEMLIMIT with it.", memsize.Quantity(raised))
-		why.remedies = []report.Remedy{memsize.SetHeap(u.Profile, heap, memsize.HeapFor(program.Go, raised)).Remedy(goal, raised)}
+		why.remedies = []report.Remedy{memsize.Apply(u.Profile, memsize.SetHeap(u.Profile, heap, memsize.HeapFor(program.Go, raised)).Raising(), goal, raised)}
+		why.remedies[0].Guessed = true
 		return why, true
 	}
 	rest := u.limit - heap.Bytes
@@ -107,8 +115,9 @@ func offHeap(u full) (cause, bool) {
 	mayBeOverridden := !u.CommandLineKnown() && heap.Flag.Source == profile.Env
 	if u.Runtime.Name == program.JVM && (heap.FollowsLimit() || mayBeOverridden) {
 		goal := fmt.Sprintf("Raise limits.memory to %s and keep the heap at %s.", memsize.Quantity(raised), memsize.Text(heap.Bytes&^(memsize.Mi-1)))
-		why.remedies = []report.Remedy{memsize.SetHeap(u.Profile, heap, heap.Bytes).Remedy(goal, raised)}
+		why.remedies = []report.Remedy{memsize.Apply(u.Profile, memsize.SetHeap(u.Profile, heap, heap.Bytes), goal, raised)}
 	}
+	why.remedies[0].Guessed = true
 	return why, true
 }
 
@@ -126,8 +135,11 @@ func heapNotSeen(u full) (cause, bool) {
 		why.reason, why.confidence = "", report.Possible
 		why.text = fmt.Sprintf("The heap's ceiling is unknown: %s held %s, so an option that was not seen may set it", u.name(), memsize.Text(u.Resident()))
 	}
-	s, _ := u.Memory()
-	why.remedies = append(u.raise(memsize.Need{Why: fmt.Sprintf("the heap grows with it, unless %s is set.", s.Label())}), memsize.FindHeap(u.Profile))
+	var need memsize.Need
+	if s, _ := u.Memory(); byDefault.FollowsLimit() || !byDefault.OfApp {
+		need.Why = fmt.Sprintf("the heap grows with it, unless %s is set.", s.Label())
+	}
+	why.remedies = append(u.raise(need), memsize.FindHeap(u.Profile))
 	return why, true
 }
 
@@ -140,7 +152,7 @@ func ownSoftLimit(u full) (cause, bool) {
 		return cause{}, false
 	}
 	return cause{reason: reasonLiveHeap, shortFix: "raise the memory limit", confidence: report.Likely, because: u.Because, remedies: unknownDemand(u).remedies,
-		text: fmt.Sprintf("%s sets GOMEMLIMIT from the limit by default, so the usage is most likely live data", app.Name)}, true
+		text: fmt.Sprintf("%s sets GOMEMLIMIT from the limit, so the usage is most likely live data", app.Name)}, true
 }
 
 // goLimit is the GOMEMLIMIT for a Go program that has none.
@@ -177,13 +189,11 @@ func goIgnoresLimit(u full) (cause, bool) {
 	if lazy {
 		why.text = fmt.Sprintf("%s delays garbage collection, and without GOMEMLIMIT Go ignores the limit", gc)
 	}
-	edit := memsize.SetHeap(u.Profile, profile.Heap{}, heap)
-	fix := edit.Remedy("Set GOMEMLIMIT, so that Go collects garbage before it reaches the limit.", 0)
-	fix = memsize.Warn(fix, "If the live heap is above %s, set limits.memory to %s instead.", memsize.Text(heap), u.step())
-	instead := memsize.StepOn(u.Pod, u.limit)
+	choice := memsize.Choice{Edit: memsize.SetHeap(u.Profile, profile.Heap{}, heap), Leads: true, Need: &memsize.Need{},
+		Goal: "Set GOMEMLIMIT, so that Go collects garbage before it reaches the limit.", If: "If the live heap is above " + memsize.Text(heap)}
 	if tuned && gc.Number == 0 { // without collections, garbage fills any limit
-		instead = 0
+		choice.Need = nil
 	}
-	why.remedies = edit.OrRaise(fix, instead)
+	why.remedies = choice.Remedies(u.Profile)
 	return why, true
 }

@@ -1,7 +1,6 @@
 package memory
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -63,15 +62,15 @@ func kernelMemory(u full) (cause, bool) {
 		return kernelObjects(u, objects)
 	case sock:
 		why.reason, why.text = reasonSocketBuffers, fmt.Sprintf("Socket buffers hold %s: data that a peer or the program has not read yet", memsize.Text(sock))
-		advice = "or keep the limit, and use fewer connections or smaller socket buffers (SO_SNDBUF, SO_RCVBUF)."
+		advice = "use fewer connections or smaller socket buffers (SO_SNDBUF, SO_RCVBUF)"
 	case tables:
 		why.reason, why.text = reasonPageTables, fmt.Sprintf("Page tables hold %s: each process has its own for all memory that it maps", memsize.Text(tables))
-		advice = "or keep the limit, and run fewer processes or use huge pages."
+		advice = "run fewer processes or use huge pages"
 	default:
 		why.reason, why.text = reasonThreadStacks, fmt.Sprintf("Kernel stacks hold %s: each thread and process has one", memsize.Text(stacks))
-		advice = "or keep the limit, and run fewer threads."
+		advice = "run fewer threads"
 	}
-	why.remedies = u.raise(u.more(advice))
+	why.remedies = u.raise(u.more(), u.toStay(advice))
 	return why, true
 }
 
@@ -98,12 +97,14 @@ func sharedMemory(u full) (cause, bool) {
 	}
 	why := cause{reason: reasonSharedMemory, shortFix: "raise the memory limit", confidence: report.Likely,
 		text: fmt.Sprintf("Shared memory or files in a tmpfs such as /dev/shm hold %s, which the kernel cannot reclaim", memsize.Text(u.fill.shmem))}
-	advice := "or keep the limit, and delete the files or write them to disk."
+	instead := []report.Remedy{u.toStay("delete the files or write them to disk")}
 	if i := slices.IndexFunc(u.processes, func(p profile.Process) bool { return p.Shmem > u.fill.shmem/2 }); i >= 0 {
 		why.text = fmt.Sprintf("%s maps %s of shared memory, which the kernel cannot reclaim", quoteName(u.processes[i].Name), memsize.Text(u.processes[i].Shmem))
-		advice = cmp.Or(u.orSetting(), "or keep the limit, and configure a smaller shared memory segment.")
+		if instead = u.settingInstead(); len(instead) == 0 {
+			instead = []report.Remedy{u.toStay("configure a smaller shared memory segment")}
+		}
 	}
-	why.remedies = u.raise(u.more(advice))
+	why.remedies = u.raise(u.more(), instead...)
 	return why, true
 }
 
@@ -118,14 +119,15 @@ func pinnedCache(u full) (cause, bool) {
 	switch unwritten, locked := saturated(f.stat("file_dirty"), f.stat("file_writeback")), f.stat("unevictable"); {
 	case locked > f.file/2:
 		why.text = fmt.Sprintf("%s of mapped files is locked in memory, so the kernel cannot reclaim it", memsize.Text(min(locked, f.file)))
-		advice = "or keep the limit, and turn off the program's memory locking (mlock)."
+		advice = "turn off the program's memory locking (mlock)"
 	case unwritten > f.file/2:
 		why.text = fmt.Sprintf("%s of page cache was not written to disk yet: the program writes faster than the disk", memsize.Text(min(unwritten, f.file)))
-		advice = "or keep the limit, and make the program sync more often or use direct I/O."
+		advice = "make the program sync more often or use direct I/O"
 	default:
 		why.text = fmt.Sprintf("Files in use hold %s, of which %s is mapped, and reclaim did not keep up", memsize.Text(f.file), memsize.Text(f.stat("file_mapped")))
-		advice = "the limit must hold the files in use too."
 	}
-	why.remedies = u.raise(u.more(advice))
+	if why.remedies = u.raise(u.more()); advice != "" {
+		why.remedies = append(why.remedies, u.toStay(advice))
+	}
 	return why, true
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/profile"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/setting"
 	"github.com/noderes/kubectl-noderes/pkg/internal/program"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -72,6 +73,7 @@ func (u full) pool() (pool, bool) {
 		if uint64(len(profile.Pool(all)))*w.each < u.limit/2 || w.each > u.limit/5*3 {
 			return w, false // they are not what filled the limit, or only one of them did
 		}
+		w.each -= min(u.sharedWithParent(all), w.parent, w.each/2)
 	} else if len(all) > 0 && all[0].Private() > u.limit/2 {
 		return w, false
 	}
@@ -84,6 +86,18 @@ func (u full) pool() (pool, bool) {
 		w.server = "nginx"
 	}
 	return w, u.fill.shmem <= u.fill.total/2
+}
+
+// sharedWithParent is what a worker still shares since its fork: the processes' sizes add up to that much more than was charged.
+func (u full) sharedWithParent(family []profile.Process) uint64 {
+	var sum uint64
+	for _, p := range family {
+		sum = saturated(sum, p.Private())
+	}
+	if !u.killed || u.fill.anon == 0 || sum < u.fill.anon {
+		return 0
+	}
+	return (sum - u.fill.anon) / uint64(len(family)-1)
 }
 
 // workerSetting is what sizes a pool: the flag that was seen, or else the setting of its server.
@@ -127,7 +141,10 @@ func workersPerCPU(u full) (cause, bool) {
 	w, ok := u.pool()
 	s, known := program.SettingOf(w.server, program.Workers)
 	perCPU := program.RowOf(w.server).Memory.Follows == program.NodeCPUs
-	if own, sized := u.program().Workers(); sized && !own.Guess && own.ByNode() {
+	switch own, sized := u.program().Workers(); {
+	case sized && own.Follows == program.Limit:
+		perCPU = false
+	case sized && !own.Guess && own.ByNode():
 		s, known, perCPU = own.Setting, true, true
 	}
 	// A companion is in a configuration file, which is not read, and the server does not start with fewer workers than that.
@@ -137,7 +154,7 @@ func workersPerCPU(u full) (cause, bool) {
 	if chosenInSpec := w.flag.Number > 0 && w.flag.Source != profile.CommandLine; chosenInSpec || len(s.Companions) > 0 {
 		return cause{}, false
 	}
-	cpus, want := u.nodeCPUs(), u.ownCPUs()
+	cpus, want, counted := u.nodeCPUs(), u.ownCPUs(), w.workers > 0
 	const many = 8 // workers for each CPU that the container can use
 	byDefault := perCPU && w.flag.Number == 0 && cpus >= many*want
 	plausibleUnseen := !u.Container.Resources.Limits.Cpu().IsZero() && (w.server != "nginx" || u.shortRun())
@@ -169,11 +186,12 @@ func workersPerCPU(u full) (cause, bool) {
 		p = &profile.Profile{Pod: p.Pod, Container: p.Container, Runtime: program.Lookup(program.Nginx), App: p.App}
 	}
 	s, _ = u.workerSetting(w)
-	fix := memsize.Set(p, memsize.Option{Setting: s, Value: fmt.Sprint(want)}).Remedy(fmt.Sprintf("Run %s.", check.Plural(want, "worker")), 0)
-	why.remedies = []report.Remedy{fix}
+	choice := memsize.Choice{Edit: setting.Set(p, setting.Option{Setting: s, Value: fmt.Sprint(want)}), Leads: counted, Need: &memsize.Need{},
+		Goal: fmt.Sprintf("Run %s, for the CPUs that the container can use.", check.Plural(want, "worker")), If: fmt.Sprintf("If the app needs all %d workers", w.workers)}
 	if w.each > 0 {
-		why.remedies = warned(why.remedies, "If the app needs all %d workers, set limits.memory to %s or more instead.", w.workers, memsize.Quantity(memsize.WithHeadroom(w.workers*w.each+w.parent)))
+		choice.Need = &memsize.Need{Limit: memsize.WithHeadroom(w.workers*w.each + w.parent), Why: fmt.Sprintf("that holds %d workers.", w.workers)}
 	}
+	why.remedies = choice.Remedies(p)
 	return why, true
 }
 
@@ -188,13 +206,18 @@ func manyWorkers(u full) (cause, bool) {
 	if w.configured {
 		why.because = []report.Evidence{w.flag.Evidence}
 	}
-	limit := uint64(0)
+	var need memsize.Need
 	if w.each > 0 {
 		why.text = fmt.Sprintf("%d %s processes of up to %s each share the limit", w.workers, u.holders()[0].name(), memsize.Text(w.each))
 		// They were killed while they grew, so their sizes are a lower bound.
-		if need := memsize.WithHeadroom(w.workers*w.each + w.parent); need > memsize.StepOn(u.Pod, u.limit) {
-			limit, why.arithmetic = need, fmt.Sprintf("%d × %s + %s + 25%% ≈ %s", w.workers, memsize.Text(w.each), memsize.Text(w.parent), memsize.Text(need))
+		if all := memsize.WithHeadroom(w.workers*w.each + w.parent); all > memsize.StepOn(u.Pod, u.limit) || (w.grown && all > u.limit) {
+			need = memsize.Need{Limit: all, Why: fmt.Sprintf("that holds %d workers.", w.workers)}
+			why.arithmetic = fmt.Sprintf("%d × %s + %s + 25%% ≈ %s", w.workers, memsize.Text(w.each), memsize.Text(w.parent), memsize.Text(all))
 		}
+	}
+	want := w.workers / 2 // to try, where no size was measured
+	if w.each > 0 {
+		want = max(min(w.fitting(u.limit), w.workers/3*2), 1)
 	}
 	s, known := u.workerSetting(w)
 	if !known {
@@ -202,25 +225,12 @@ func manyWorkers(u full) (cause, bool) {
 		if cpus := u.nodeCPUs(); cpus >= minCPUs && (followsCPUs(w.workers, cpus) || w.workers+1 == cpus) {
 			why.reason, why.text = reasonWorkerPerCPU, fmt.Sprintf("%s, most likely sized by the node's %d CPUs", why.text, cpus)
 		}
-		why.remedies = u.raise(memsize.Need{Limit: limit, Why: "or keep the limit, and run fewer workers."})
+		why.remedies = u.raise(need, u.toStay("run at most "+check.Plural(want, "worker")))
 		return why, true
 	}
-	why.remedies = u.raise(memsize.Need{Limit: limit, Why: fmt.Sprintf("or keep the limit, and run fewer workers with %s.", s.Name)})
-	if fewer, ok := u.fewerWorkers(w, s); ok {
-		why.remedies, why.shortFix = slices.Insert(why.remedies, 0, fewer), "run fewer workers"
-	}
+	// Only a worker's full size shows how many fit, and a single one would block health checks.
+	why.remedies = memsize.Choice{Edit: setting.Set(u.program(), setting.Option{Setting: s, Value: fmt.Sprint(want)}), Leads: w.grown && want >= 2, Need: &need,
+		Goal: fmt.Sprintf("Run %s, which fit in the limit. Further requests wait for a free one.", check.Plural(want, "worker")), If: "If that is too slow"}.Remedies(u.program())
+	why.shortFix = "run fewer workers"
 	return why, true
-}
-
-// fewerWorkers fits the pool to the present limit. It needs a worker's full size, and leaves a number alone that the pod spec chose.
-func (u full) fewerWorkers(w pool, s program.Setting) (report.Remedy, bool) {
-	want := min(w.fitting(u.limit), w.workers/3*2)
-	if chosenInSpec := w.configured && w.flag.Source != profile.CommandLine; !w.grown || want < 2 || chosenInSpec {
-		return report.Remedy{}, false
-	}
-	fix := memsize.Set(u.program(), memsize.Option{Setting: s, Value: fmt.Sprint(want)}).Remedy(fmt.Sprintf("Run at most %s, which fit in the limit.", check.Plural(want, "worker")), 0)
-	if len(s.Companions) > 0 {
-		fix.Warn(report.CautionPrecondition, fmt.Sprintf("%s must not be above %d.", check.Join(s.Companions), want))
-	}
-	return memsize.Warn(fix, "Further requests wait for a free worker. If that is too slow, set limits.memory to %s instead.", u.step()), true
 }

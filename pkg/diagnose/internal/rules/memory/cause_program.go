@@ -9,8 +9,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/profile"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/setting"
 	"github.com/noderes/kubectl-noderes/pkg/internal/program"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -32,66 +32,76 @@ func (u full) sizing() (profile.Sizing, bool) {
 	return s, s.Role != program.SharedBuffers || u.fill.largest() != anonMember
 }
 
-// orSetting names that setting as the alternative to a higher limit, "" if there is none.
-func (u full) orSetting() string {
+// settingInstead names that setting as the alternative to a higher limit, if there is one.
+func (u full) settingInstead() []report.Remedy {
 	s, ok := u.sizing()
-	// GOMEMLIMIT has a warning of its own, because it does not bound live data.
+	isHeap := s.Role == program.HeapMax && !u.podLevel
+	row, _ := u.program().Row()
+	// GOMEMLIMIT has an alternative of its own, because it does not bound live data.
 	heapFilled := u.killed && u.heapFills() && u.Runtime.Name != program.Go
-	heap := s.Role == program.HeapMax && !u.podLevel
-	heap = heap && (u.Owner().GrowsWith != "" || heapFilled)
-	if ok || heap {
-		return s.Alternative(u.limit)
+	switch {
+	case isHeap && row.GrowsWith != "":
+		return []report.Remedy{u.toStay("reduce " + row.GrowsWith)}
+	case s.AtMinimum(u.limit):
+		return nil
+	case ok, isHeap && heapFilled:
+		return []report.Remedy{setting.Fit(s, u.limit).Instead(memsize.StayAt(u.limit))}
 	}
-	return ""
+	return nil
 }
 
 // immediate reports whether the killed run ended within seconds, before a pool could fill.
 func (u full) immediate() bool { return u.life > 0 && u.life <= 5*time.Second }
 
-// bySetting leads with a setting at the present limit, and keeps a higher limit as the alternative. A pod that completed has to be
-// run again, which only the command of the higher limit does.
-func (u full) bySetting(fix report.Remedy, otherwise string) []report.Remedy {
-	raise := u.raise(u.more("or keep the limit. " + fix.Summary))
-	if len(fix.Settings) == 0 || u.Pod.Object.Status.Phase == corev1.PodSucceeded {
-		return append(raise, fix)
+// bySetting chooses between a setting at the present limit and a higher limit. A pod that completed has to be run again, which only
+// the command of the higher limit does.
+func (u full) bySetting(choice memsize.Choice) []report.Remedy {
+	choice.Leads = choice.Leads && u.Pod.Object.Status.Phase != corev1.PodSucceeded
+	if choice.Need == nil {
+		choice.Need = new(u.more())
 	}
-	fix.Summary = "Keep the limit. " + fix.Summary
-	return append([]report.Remedy{memsize.Warn(fix, "%s, set limits.memory to %s instead.", otherwise, u.step())}, raise...)
+	return choice.Remedies(u.program())
 }
 
-// sizedByNode: the program's default follows the node, not the container's limit. Its configuration file is not read, so that is
-// never proven.
+// sizedByNode: the program's default follows the node, not the container's limit. A file in the image may set another value, so that
+// is never proven, and the setting leads only if the address space or the number of threads matches the default.
 func sizedByNode(u full) (cause, bool) {
 	s, ok := u.sizing()
 	if byNode := ok && s.ByNode(); !byNode || !u.fill.mayBeAnon() || !u.filled() {
 		return cause{}, false
 	}
 	why := cause{reason: reasonSizedByNode, shortFix: "set " + s.Label(), confidence: report.Likely, because: s.Because, text: s.Origin()}
-	remedy, virtual := fix.AdviseSetting(s, u.limit), u.virtual()
+	edit, virtual, matches := setting.Fit(s, u.limit), u.virtual(), false
 	switch s.Follows {
 	case program.NodeMemory:
 		ok = !s.Guess && nodeMemory(u.Pod) > u.limit/2*3
+		matches = virtual/2 >= u.limit && virtual >= nodeMemory(u.Pod)/10
 		why.text += fmt.Sprintf(", and the node has %s", memsize.Text(nodeMemory(u.Pod)))
 	case program.OpenFiles: // a usual limit on open files costs little
 		ok = virtual/4 >= u.limit || (virtual == 0 && u.immediate())
+		matches = ok && (virtual > 0 || !s.Guess)
 		why.text += " (nofile), which some runtimes set to a billion"
 	default:
 		threads, counted := u.program().CPU()
 		want := u.ownCPUs()
 		sizesThreads := counted && threads.Name == s.Name && s.Role != program.Workers
 		ok = sizesThreads && !s.Guess && u.nodeCPUs() >= 4*want
-		why.reason, why.text, remedy = reasonWorkerPerCPU, fmt.Sprintf("%s, of which there are %d", why.text, u.nodeCPUs()), fix.AdviseSetting(threads, want)
+		matches = slices.ContainsFunc(u.Processes, func(p profile.Process) bool { return uint64(p.Threads) >= u.nodeCPUs() })
+		if ok {
+			why.reason, why.text, edit = reasonWorkerPerCPU, fmt.Sprintf("%s, of which there are %d", why.text, u.nodeCPUs()), setting.Fit(threads, want)
+		}
 	}
 	if !ok {
 		return cause{}, false
 	}
-	if s.Guess {
+	if s.Guess || !matches {
 		why.confidence = report.Possible
 	}
 	if u.killed && virtual/4 >= u.limit {
 		why.text += fmt.Sprintf(". %s had reserved %s", u.name(), memsize.Text(virtual))
 	}
-	why.remedies = u.bySetting(remedy, "If it is set already")
+	why.remedies = u.bySetting(memsize.Choice{Edit: edit, Leads: matches && s.KeepsServing(), If: "If it is set already",
+		Goal: fmt.Sprintf("Set %s, so that %s no longer sizes itself by the node.", s.Label(), s.Program)})
 	return why, true
 }
 
@@ -121,8 +131,8 @@ func (u full) reservedByNode() (string, bool) {
 	return fmt.Sprintf("It had reserved %s, so it may size itself by the node's memory or open-file limit", memsize.Text(virtual)), true
 }
 
-// poolTooLarge: the program fills a pool or buffer by design, and its size is unlimited, in a file that is not read, or leaves too
-// little for the rest. Growth toward that size is no leak.
+// poolTooLarge: the program fills a pool or buffer by design, and its size is unlimited or leaves too little for the rest. Growth
+// toward that size is no leak. A size that was not seen needs evidence: the program itself holds the limit, and the pool is its cache.
 func poolTooLarge(u full) (cause, bool) {
 	s, ok := u.sizing()
 	h, named := u.holder()
@@ -135,25 +145,39 @@ func poolTooLarge(u full) (cause, bool) {
 		return cause{}, false
 	}
 	why := cause{reason: reasonCacheExceedsLimit, shortFix: "lower " + s.Label(), confidence: report.Likely, because: s.Because}
-	// Without a configuration file, a command line without the setting means its default.
-	runsWithDefault := u.CommandLineRead && u.program().RowWith(s.Setting).File.Name == ""
-	defaultFits := s.FixedSize() > 0 && s.FixedSize() <= u.limit/5*3 && runsWithDefault
-	fixedPool := s.Fills && s.Follows != program.Limit && s.Unit > 0
+	choice := memsize.Choice{Edit: setting.Fit(s, u.limit), Leads: s.KeepsServing(), If: "If the program needs more", Goal: fmt.Sprintf("Fit %s into the limit.", s.Label())}
+	if s.Share > 0 {
+		choice.Goal = fmt.Sprintf("Give %s %d%% of the limit.", s.Label(), s.Share)
+	}
 	switch _, fits := s.Fit(u.limit); {
-	case s.Flag != nil && s.Flag.Bytes > u.limit/5*3 && fits:
-		why.text = memsize.Source(*s.Flag) + " leaves too little of the limit for the rest of the program"
-	case s.Flag == nil && s.Follows == program.Unbounded && s.Unit > 0:
-		why.reason, why.shortFix, why.text = reasonUnboundedCache, "set "+s.Label(), s.Origin()+", so it most likely fills any limit"
-	case s.Flag == nil && fixedPool && !defaultFits:
+	case s.Unlimited():
+		why.reason, why.text = reasonUnboundedCache, setting.Source(*s.Flag)+" removes the cap, so it most likely fills any limit"
+		choice.Goal = fmt.Sprintf("Cap %s.", s.Label())
+	case s.Flag != nil && s.Flag.Bytes > u.limit/5*3 && (fits || !s.Confirmed()):
+		why.text, choice.Need = setting.Source(*s.Flag)+" leaves too little of the limit for the rest of the program", needOfCache(s.Flag.Bytes)
+	case s.Flag == nil && named && u.mayBeFullCache(s):
 		why.text = fmt.Sprintf("Most likely %s's %s is too large for the limit", s.Program, s.Label())
+		// Only a value up to the default is sure not to enlarge a cache that nobody has set.
+		choice.Leads = choice.Leads && s.Amount("", u.limit) <= s.FixedSize()
 	default:
 		return cause{}, false
 	}
 	if named {
 		why.text += fmt.Sprintf(": %s holds %s", h.name(), memsize.Text(min(h.bytes, u.limit)))
 	}
-	why.remedies = u.bySetting(fix.AdviseSetting(s, u.limit), "If it is that small already, or the program needs more")
+	why.remedies = u.bySetting(choice)
 	return why, true
+}
+
+// mayBeFullCache reports whether a cache whose size was not seen can be what filled the limit.
+func (u full) mayBeFullCache(s profile.Sizing) bool {
+	// Without a configuration file, a command line without the setting means its default.
+	runsWithDefault := u.CommandLineRead && u.program().RowWith(s.Setting).File.Name == ""
+	defaultFits := s.FixedSize() > 0 && s.FixedSize() <= u.limit/5*3
+	if runsWithDefault && defaultFits {
+		return false
+	}
+	return s.Role == program.CacheMax && s.Follows != program.Limit && s.Unit > 0
 }
 
 // sessionMemory: a database's sessions each have memory of their own for sorts and hashes, beside the shared pool.
@@ -168,14 +192,18 @@ func sessionMemory(u full) (cause, bool) {
 	largest := slices.MaxFunc(h.processes, func(a, b profile.Process) int { return cmp.Compare(a.Private(), b.Private()) })
 	why := cause{reason: reasonSessionMemory, shortFix: "raise the memory limit", confidence: report.Likely, because: u.Because,
 		text: fmt.Sprintf("%s holds %s outside the shared pool, and each sort or hash may use %s", h.name(), memsize.Text(u.fill.anon), s.Name)}
-	if !largest.HasParts || largest.Private() < 6*usual {
-		why.remedies = u.raise(u.more(fmt.Sprintf("or keep the limit, and lower max_connections or %s.", s.Name)))
+	now := p.Effective(s)
+	if now.Flag != nil {
+		why.text = fmt.Sprintf("%s holds %s outside the shared pool: %s applies to each sort or hash", h.name(), memsize.Text(u.fill.anon), setting.Source(*now.Flag))
+		why.because = append(slices.Clip(why.because), now.Flag.Evidence)
+	}
+	largeSession := largest.HasParts && largest.Private() >= 6*usual
+	if alreadySmall := now.Flag != nil && now.Bytes <= usual; alreadySmall || (now.Flag == nil && !largeSession) {
+		why.remedies = u.raise(u.more(), u.toStay("lower max_connections"))
 		return why, true
 	}
 	why.shortFix = "lower " + s.Name
-	why.remedies = u.bySetting(memsize.Set(p, memsize.Sized(s, usual)).Remedy("Let large sorts use the disk.", 0), "If it is that small already")
+	why.remedies = u.bySetting(memsize.Choice{Edit: setting.Set(p, setting.Sized(s, usual)), Goal: "Let large sorts use the disk, as PostgreSQL's default does.",
+		Leads: largeSession || now.Bytes*uint64(len(h.processes)) > u.limit, If: "If the sorts must stay in memory"})
 	return why, true
 }
-
-// filled reports whether the container was killed, or its usage was measured.
-func (u full) filled() bool { return u.killed || u.fill.total > 0 }

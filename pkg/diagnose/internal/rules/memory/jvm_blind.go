@@ -18,11 +18,11 @@ import (
 // for the memory controller in /proc/cgroups, where kernels from 6.12 on list it only with CONFIG_MEMCG_V1. JDKs older than
 // 8u372 or 11.0.16 do not support cgroup v2.
 type blindJVM struct {
-	heap    uint64 // its maximum
-	percent float64
-	because report.Evidence
-	unsure  bool // the kernel version is the only evidence
-	old     bool // the image tag is a JDK without container support
+	heap     uint64 // its maximum
+	percent  float64
+	because  report.Evidence
+	inferred bool // the JDK may have the fix
+	old      bool // the image tag is a JDK without container support
 }
 
 // defaultRAMPercentage is the default of MaxRAMPercentage.
@@ -64,28 +64,17 @@ func findBlindJVM(c *facts.Pod, k facts.Container, limit uint64) (blindJVM, bool
 		b.old, b.because = true, c.PodField(k.Field("spec")+".image", k.Image, "a JVM version that does not detect container limits")
 		return b, true
 	}
-	if list, err := fs.ReadFile(c.FS, "proc/cgroups"); err == nil && bytes.HasPrefix(list, []byte("#subsys_name")) && !bytes.Contains(list, []byte("\nmemory\t")) {
-		b.because = c.FileEvidence("proc/cgroups", "memory", "not listed", "where JDK 8 to 24 look for the controller")
-		return b, true
-	} else if err == nil {
+	list, err := fs.ReadFile(c.FS, "proc/cgroups")
+	if err != nil || !bytes.HasPrefix(list, []byte("#subsys_name")) {
 		return blindJVM{}, false
 	}
-	// A heap of a quarter of the limit hardly fills it.
-	const small = 50
-	if release := c.Versions().Kernel; b.percent <= small && noMemcgV1(release) {
-		b.unsure = true
-		b.because = c.APIEvidence("status.nodeInfo.kernelVersion", release, "since Linux 6.12, /proc/cgroups may omit the memory controller, which JDK 8 to 24 look for there")
-		return b, true
+	for _, controller := range []string{"memory", "cpuset"} { // without either, the JVM turns container support off
+		if !bytes.Contains(list, []byte("\n"+controller+"\t")) {
+			b.inferred, b.because = true, c.FileEvidence("proc/cgroups", controller, "not listed", "where JDK 8 to 24 look for the controller")
+			return b, true
+		}
 	}
 	return blindJVM{}, false
-}
-
-// noMemcgV1 reports whether a kernel may be built without the controllers of cgroup v1.
-func noMemcgV1(release string) bool {
-	var major, minor int
-	n, _ := fmt.Sscanf(release, "%d.%d", &major, &minor)
-	fromLinux612 := major > 6 || (major == 6 && minor >= 12)
-	return n == 2 && fromLinux612
 }
 
 // besideJVMHeap is the address space that a JVM has beside its heap at confidence: class space and code cache, and eight arenas of
@@ -113,17 +102,20 @@ func nodeMemory(c *facts.Pod) uint64 {
 // jvmIgnoresLimit caps the heap: such a JVM would also fill a higher limit.
 func jvmIgnoresLimit(u full) (cause, bool) {
 	b, ok := findBlindJVM(u.Pod, u.Container, u.limit)
-	heap := memsize.HeapFor(program.JVM, u.limit)
+	heap := u.HeapFor(u.limit)
 	if !ok || heap == 0 {
 		return cause{}, false
 	}
-	why := cause{reason: reasonJVMIgnoresLimit, shortFix: "fit the heap to the limit", confidence: provenIf(!b.unsure && u.CommandLineRead), because: []report.Evidence{b.because},
+	why := cause{reason: reasonJVMIgnoresLimit, shortFix: "fit the heap to the limit", confidence: provenIf(!b.inferred && u.CommandLineRead), because: []report.Evidence{b.because},
 		text: fmt.Sprintf("The JVM most likely does not detect the limit, and sizes its heap at %g%% of node memory, %s", b.percent, check.Bytes(b.heap))}
 	newer := "JDK 25 or later"
 	if b.old || u.Pod.Mode == cgroup.V1 {
 		newer = "a newer JDK (8u372, 11.0.16, 17)"
 	}
-	fix := memsize.SetHeap(u.Profile, profile.Heap{}, heap).OnlyIf(!b.unsure).Remedy(fmt.Sprintf("Cap the heap at %s, or use %s.", memsize.Text(heap), newer), 0)
-	why.remedies = warned([]report.Remedy{fix}, "If the app needs a larger heap, raise the heap and limits.memory together.")
+	goal := fmt.Sprintf("Cap the heap at %s. It would fill a higher limit too.", memsize.Text(heap))
+	why.remedies = []report.Remedy{
+		memsize.Apply(u.Profile, memsize.SetHeap(u.Profile, profile.Heap{}, heap), goal, 0),
+		report.Instead(fmt.Sprintf("To let the heap follow the limit, use %s.", newer)),
+	}
 	return why, true
 }

@@ -105,7 +105,7 @@ func oomFinding(c *facts.Pod, v oomVerdict) (report.Finding, bool) {
 		fullAtKill(c, v).cause().describe(&f)
 		if v.limit == limitPod {
 			f.Remedies = append(f.Remedies, report.Remedy{
-				Summary: "Or set per-container memory limits that add up to no more than the pod's limit.",
+				Summary: "Set per-container memory limits that add up to no more than the pod's limit.",
 				Effect:  "The kernel picks the victim from all containers in the pod by usage and oom_score_adj, so the killed container may not be the one that grew.",
 			})
 		}

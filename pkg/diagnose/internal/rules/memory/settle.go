@@ -178,7 +178,7 @@ func raisedSince(v oomVerdict) bool {
 // describeRaised describes a kill after which the pod was resized in place. It is no longer a warning once the container runs.
 func describeRaised(c *facts.Pod, v oomVerdict, f *report.Finding) {
 	k := v.container
-	f.Remedies = []report.Remedy{{Summary: fmt.Sprintf("Monitor the container. limits.memory was raised to %s after the last kill.", k.Status.Resources.Limits.Memory())}}
+	f.Remedies = []report.Remedy{report.NoChange(fmt.Sprintf("Monitor the container. limits.memory was raised to %s after the last kill.", k.Status.Resources.Limits.Memory()))}
 	if s, ok := sizingOf(c, k); ok {
 		f.Severity, f.Past, f.Figures = report.Info, true, nil
 		f.Headline = check.Headline(f.Headline + " before the limit was raised")

@@ -1,0 +1,126 @@
+package profile
+
+import (
+	"slices"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/program"
+)
+
+// Value is what a setting is in a container.
+type Value struct {
+	// Source is 0 if the setting was not seen, and no default is known.
+	Source Source
+	// Flag is where it was seen, nil for a default. It may be another setting of the same role, such as a start script's variable.
+	Flag *Flag
+	// Text is the value as it is written. Bytes is that of a size, and Number that of a count. All are empty for a default that
+	// is not fixed.
+	Text   string
+	Bytes  uint64
+	Number float64
+	// Default is the table's entry, if Source is a default.
+	Default program.Sizer
+}
+
+// Effective returns a setting's value: what was seen, else the application's default, else its runtime's.
+func (p *Profile) Effective(s program.Setting) Value {
+	row, _ := p.Row()
+	for _, f := range slices.Backward(p.Flags) {
+		if sameSetting(f.Setting, s) {
+			return Value{Source: f.Source, Flag: &f, Text: f.Value, Bytes: f.Bytes, Number: f.Number}
+		}
+	}
+	if row.Name == "" {
+		row = p.Owner()
+	}
+	for _, r := range []program.Runtime{row, program.Lookup(row.Base())} {
+		for _, sizer := range []program.Sizer{r.Memory, r.AtStart, r.CPU} {
+			if sameSetting(sizer.Setting, s) && sizer.Follows != "" && !p.bypassesScript(r, sizer) {
+				return defaultOf(r, sizer)
+			}
+		}
+	}
+	return Value{}
+}
+
+func defaultOf(r program.Runtime, sizer program.Sizer) Value {
+	v := Value{Source: RuntimeDefault, Default: sizer}
+	if r.RunsOn != "" {
+		v.Source = AppDefault
+	}
+	if f, fixed := sizer.FixedDefault(); fixed {
+		v.Text, v.Bytes, v.Number = f.Value, f.Bytes, f.Number
+	}
+	return v
+}
+
+// sameSetting reports whether two settings decide the same. A program has several pools of threads, but one heap, one cache and one
+// number of workers, whichever flag sets them.
+func sameSetting(a, b program.Setting) bool {
+	single := a.Role == program.HeapMax || a.Role == program.CacheMax || a.Role == program.Workers
+	return a.Name == b.Name || (single && a.Role == b.Role)
+}
+
+// bypassesScript reports whether a JVM runs without the default heap that its application's start script would pass.
+func (p *Profile) bypassesScript(r program.Runtime, sizer program.Sizer) bool {
+	if r.RunsOn != program.JVM || sizer.Role != program.HeapMax {
+		return false
+	}
+	notPassed := p.CommandLineKnown() && !r.SizesItself
+	return notPassed || slices.ContainsFunc(r.Options, p.disabled)
+}
+
+// disabled reports whether the start script ignores a variable, because another one is set.
+func (p *Profile) disabled(o program.Options) bool { return slices.ContainsFunc(o.Unless, p.inSpec) }
+
+// AtCap is what the program does when it reaches the value of a setting.
+func (p *Profile) AtCap(s program.Setting) program.AtCap {
+	if policy, ok := program.Named(s.EvictsWith); ok {
+		if v := p.Effective(policy); v.Flag != nil && v.Text != policy.Words[0] {
+			return program.Evicts
+		}
+	}
+	return s.AtCap
+}
+
+// Preferred is the setting of a role to advise where none was seen: the variable of this image's start script, else the row's first
+// that any image takes, else the runtime's.
+func (p *Profile) Preferred(role program.Role) (program.Setting, bool) {
+	row, _ := p.Row()
+	if row.Name == "" {
+		row = p.Owner()
+	}
+	var general []program.Setting
+	for _, s := range slices.Concat(row.Settings, program.Lookup(row.Base()).Settings) {
+		switch {
+		case s.Role != role:
+		case len(s.Images) == 0:
+			general = append(general, s)
+		case p.Container.Command == nil && program.IsImage(p.Container.Image, s.Images):
+			return s, true
+		}
+	}
+	if len(general) == 0 {
+		return program.Setting{}, false
+	}
+	return general[0], true
+}
+
+// OwnOptions is the variable through which the application's start script takes the runtime's flags.
+func (p *Profile) OwnOptions() (program.Options, bool) {
+	app := p.Owner()
+	for _, o := range app.Options {
+		forImage := len(o.Images) == 0 || program.IsImage(p.Container.Image, o.Images)
+		if app.RunsOn != "" && forImage && !p.disabled(o) {
+			return o, true
+		}
+	}
+	return program.Options{}, false
+}
+
+// HeapFor is the largest heap that suits a memory limit, 0 if the limit is too small for any.
+func (p *Profile) HeapFor(limit uint64) uint64 {
+	if own := p.Owner().Memory; own.Role == program.HeapMax {
+		return own.Amount(p.Runtime.Name, limit)
+	}
+	return program.HeapFor(p.Runtime.Name, limit)
+}

@@ -1,0 +1,193 @@
+package setting
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/profile"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
+	"github.com/noderes/kubectl-noderes/pkg/internal/program"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// Remedy makes the edit, and sets the container's resources too unless they are empty. goal is a sentence that says what for.
+func (e Edit) Remedy(goal string, resources corev1.ResourceRequirements) report.Remedy {
+	c, k := e.profile.Pod, e.profile.Container
+	want := change.Resources{Container: k.Name, Own: resources}
+	resizes := !want.Empty()
+	if e.HasValue() && len(e.arguments) > 0 && !resizes {
+		if r, ok := fix.SetArguments(c, k.Name, goal, e.arguments); ok {
+			r.Settings = e.settings(true)
+			return e.withRisks(r)
+		}
+	}
+	if e.HasValue() && len(e.env) > 0 {
+		want.Env = e.env
+		r := fix.Configure(c, check.Sentences(goal, e.note), want)
+		r.Cautions = r.Cautions.And(e.cautions)
+		return e.withRisks(r)
+	}
+	r := report.Remedy{Summary: goal}
+	if needsClause := !e.HasValue() || e.how != "" || e.condition != ""; needsClause && !strings.Contains(goal, e.Clause()) {
+		r.Summary = check.Sentences(goal, check.Sentence(e.Clause())+".")
+	}
+	switch {
+	case resizes:
+		r = fix.Configure(c, r.Summary, want)
+	case e.inConfigMap() && e.HasValue():
+		r = fix.Reload(c, r.Summary)
+	}
+	if e.HasValue() {
+		r.Settings = e.settings(false)
+	} else if resizes {
+		r.Steps = change.ByHand(check.Sentence(e.Clause()) + ".").Then(r.Steps)
+	}
+	if e.variable != "" {
+		r.Cautions = r.Cautions.And(e.cautions)
+	}
+	return e.withRisks(r)
+}
+
+// Instead is the edit as the alternative to another fix. intro says what it achieves: "To stay at 1Gi". The screen shows only the
+// summary of an alternative, so that has the risk too.
+func (e Edit) Instead(intro string) report.Remedy {
+	r := e.Because("").Remedy(check.Sentences(intro+", "+e.Clause()+".", strings.Join(e.risks(), " ")), corev1.ResourceRequirements{})
+	r.Alternative = true
+	return r
+}
+
+func (e Edit) inConfigMap() bool { return e.seen != nil && e.seen.Source == profile.ConfigMap }
+
+// risks are what the settings cost, and the companions that the edit leaves to the user.
+func (e Edit) risks() []string {
+	var out []string
+	for _, o := range e.options {
+		if e.verb == "raise" && o.Role != program.HeapMax {
+			continue // these are the risks of a lower value
+		}
+		policySet := slices.ContainsFunc(e.options, func(other Option) bool { return other.Name == o.EvictsWith })
+		if harmless := policySet || e.profile.AtCap(o.Setting) != o.AtCap; o.Risk != "" && !harmless {
+			out = append(out, o.Risk)
+		}
+		if leftToUser := len(e.options) == 1 && e.verb != "raise" && !e.HasCommand(); leftToUser && len(o.Companions) > 0 {
+			out = append(out, fmt.Sprintf("%s must not exceed %s.", check.Join(o.Companions), o.Name))
+		}
+	}
+	return out
+}
+
+func (e Edit) withRisks(r report.Remedy) report.Remedy {
+	for _, risk := range e.risks() {
+		r.Warn(report.CautionSideEffect, risk)
+	}
+	return r
+}
+
+// inFile reports whether the settings are written as lines of a configuration file.
+func (e Edit) inFile() bool {
+	if e.inConfigMap() {
+		return e.seen.Variable == "" && e.seen.Form != program.Joined
+	}
+	return e.where == "" && e.options[0].Form != program.Variable && e.row().File.Name != ""
+}
+
+func (e Edit) row() program.Runtime { return e.profile.RowWith(e.options[0].Setting) }
+
+func (e Edit) place() string {
+	if e.where == "" && e.inFile() {
+		return e.row().File.Name
+	}
+	return cmp.Or(e.where, "the program's arguments")
+}
+
+// text is an option in the syntax of its place. A line that was seen keeps its spelling.
+func (e Edit) text(o Option) string {
+	if !e.inFile() {
+		return e.row().AsArgument(o.Setting, o.Value)
+	}
+	if f := e.present(o); f != nil && f.Written != "" {
+		return program.Rewrite(f.Written, f.Value, o.Value)
+	}
+	return e.row().AsLine(o.Setting, o.Value)
+}
+
+// present is the flag that an option replaces, if that was seen.
+func (e Edit) present(o Option) *profile.Flag {
+	if f := e.profile.Effective(o.Setting).Flag; f != nil && f.Name == o.Name {
+		return f
+	}
+	return nil
+}
+
+// Clause says what to set where: "set -Xmx608m in JAVA_OPTS".
+func (e Edit) Clause() string {
+	if e.how != "" {
+		return e.how
+	}
+	var texts []string
+	for _, o := range e.options {
+		switch {
+		case !e.HasValue() && e.inFile():
+			texts = append(texts, o.FileKey())
+		case !e.HasValue():
+			texts = append(texts, cmp.Or(o.Label, o.Name))
+		case e.inFile():
+			texts = append(texts, "'"+e.text(o)+"'")
+		default:
+			texts = append(texts, e.text(o))
+		}
+	}
+	switch {
+	case !e.HasValue():
+		return fmt.Sprintf("%s %s in %s", e.verb, check.Join(texts), e.place())
+	case e.inFile() || e.options[0].Form == program.Variable:
+		return fmt.Sprintf("set %s in %s%s", check.Join(texts), e.place(), e.condition)
+	}
+	return fmt.Sprintf("set %s in %s%s", strings.Join(texts, " "), e.place(), e.condition)
+}
+
+var sourceNames = map[profile.Source]string{
+	profile.Env: "env", profile.Args: "args", profile.ConfigMap: "configMap", profile.CommandLine: "image", profile.AppDefault: "default", profile.RuntimeDefault: "default",
+}
+
+func (e Edit) settings(byCommand bool) []report.Setting {
+	var out []report.Setting
+	for _, o := range e.options {
+		s := report.Setting{Name: cmp.Or(o.Label, o.Name), Value: o.Value, Argument: e.row().AsArgument(o.Setting, o.Value), Where: e.place(), ByCommand: byCommand,
+			Source: sourceNames[e.profile.Effective(o.Setting).Source]}
+		if e.inConfigMap() {
+			s.Argument = e.text(o)
+		}
+		if f := e.present(o); f != nil {
+			s.Was, s.Old, s.In = f.Value, cmp.Or(f.Written, f.String()), f.Variable
+			if f.Source == profile.ConfigMap {
+				s.In = f.ConfigMap + "/" + f.Key
+			}
+		}
+		out = append(out, s)
+	}
+	return out
+}
+
+// Source says where a flag was found, with the flag.
+func Source(f profile.Flag) string {
+	switch {
+	case f.Source == profile.ConfigMap:
+		return f.Text() + " in ConfigMap " + f.ConfigMap
+	case f.Form == program.Variable && f.Source == profile.Env:
+		return f.Text()
+	case f.Source == profile.Env:
+		return f.Text() + " in " + f.Variable
+	case f.Source == profile.Args:
+		return f.Text() + " in " + inArgs
+	case f.Computed:
+		return f.Text() + ", computed at startup,"
+	}
+	return f.Text() + " in " + InEntrypoint
+}

@@ -1,0 +1,216 @@
+// Package setting changes a program's setting in the place where it is in effect: with a command where that loses nothing, and
+// otherwise as a manual step.
+package setting
+
+import (
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/profile"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
+	"github.com/noderes/kubectl-noderes/pkg/internal/program"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// Option is a setting with a new value.
+type Option struct {
+	program.Setting
+	Value string
+}
+
+// Sized is a setting with a size.
+func Sized(s program.Setting, bytes uint64) Option { return Option{s, s.Value(bytes)} }
+
+// Edit is a change of a program's settings in one place.
+type Edit struct {
+	profile *profile.Profile
+	options []Option
+	// seen is the flag whose place is edited, nil if it is another place.
+	seen *profile.Flag
+	// env and arguments are what a command can set. With both, env serves where the arguments cannot be patched.
+	env       []corev1.EnvVar
+	arguments []fix.Argument
+	// where is the place, "" for the program's arguments or configuration file. variable is set if the place is one.
+	where, variable string
+	// withheld: the setting may not be in effect there, so it is no more than advice.
+	withheld bool
+	// verb and how describe a change without a value, or one that the table spells out. condition follows that description.
+	verb, how, condition string
+	// note says why that place was chosen.
+	note     string
+	cautions report.Cautions
+}
+
+const (
+	inArgs       = "the container's args"
+	inEnv        = "the container's env"
+	InEntrypoint = "the image's entrypoint"
+)
+
+// Set changes a setting where it is in effect now, together with further ones in the same place.
+func Set(p *profile.Profile, options ...Option) Edit {
+	s, f := options[0], p.Effective(options[0].Setting).Flag
+	switch {
+	case f != nil && f.Source == profile.ConfigMap:
+		return InPlaceOf(p, f, options...)
+	case f != nil && f.Source == profile.Args:
+		return InPlaceOf(p, f, options...)
+	case s.Form == program.Variable && (f == nil || f.Source == profile.Env || s.Script):
+		return asVariables(p, f, options)
+	case f != nil && f.Source == profile.Env && f.Form != program.Variable:
+		return InVariable(p, f.Variable, []program.Role{s.Role}, options...)
+	case f != nil && f.Source == profile.CommandLine:
+		return InPlaceOf(p, f, options...)
+	}
+	return In(p, "", options...)
+}
+
+// In is an edit that the user makes in a place.
+func In(p *profile.Profile, where string, options ...Option) Edit {
+	return Edit{profile: p, options: options, where: where, verb: "lower"}
+}
+
+// InPlaceOf changes settings where a flag was seen: in a ConfigMap, in the container's args or on the image's command line.
+func InPlaceOf(p *profile.Profile, f *profile.Flag, options ...Option) Edit {
+	e := In(p, InEntrypoint, options...)
+	switch e.seen = f; f.Source {
+	case profile.ConfigMap:
+		e.where = "ConfigMap " + f.ConfigMap + ", key " + f.Key
+	case profile.Args:
+		e.where, e.arguments = inArgs, e.located()
+	}
+	return e
+}
+
+// located are the arguments to replace. There are none unless each option has one.
+func (e Edit) located() []fix.Argument {
+	var out []fix.Argument
+	for _, o := range e.options {
+		f := e.profile.Effective(o.Setting).Flag
+		if f == nil || f.Name != o.Name {
+			return nil
+		}
+		field, at, ok := e.profile.Locate(*f)
+		if !ok {
+			return nil
+		}
+		out = append(out, fix.Argument{Field: field, Index: at.Index, Old: at.Text, New: program.Rewrite(at.Text, f.Value, o.Value)})
+	}
+	return out
+}
+
+// asVariables sets variables that are settings themselves, such as GOMEMLIMIT.
+func asVariables(p *profile.Profile, f *profile.Flag, options []Option) Edit {
+	e := In(p, inEnv, options...)
+	e.seen, e.variable, e.cautions = f, options[0].Name, p.Overwrites(options[0].Name)
+	for _, o := range options {
+		// Adding a variable with a known risk may need others that no command sets.
+		riskyAddition := f == nil && o.Risk != ""
+		e.env, e.withheld = append(e.env, corev1.EnvVar{Name: o.Name, Value: o.Value}), e.withheld || riskyAddition || !p.CanSet(o.Setting)
+	}
+	return e.OnlyIf(!e.withheld)
+}
+
+// InVariable replaces the flags of some roles in a variable such as NODE_OPTIONS. A snapshot keeps only the sizing flags of a
+// variable, so one that has others is left to the user: a command would drop them.
+func InVariable(p *profile.Profile, variable string, replaced []program.Role, options ...Option) Edit {
+	e := In(p, variable, options...)
+	e.variable, e.cautions = variable, p.Overwrites(variable)
+	if f := p.Effective(options[len(options)-1].Setting).Flag; f != nil && f.Variable == variable {
+		e.seen = f
+	}
+	holder, _ := program.OptionsNamed(variable)
+	e.withheld = !holder.Verified.Confirmed() || p.SetElsewhere(variable)
+	words, complete := wordsOf(p, variable)
+	if !complete || p.SetElsewhere(variable) {
+		e.where += ", keeping its other options"
+	}
+	if e.withheld || !complete {
+		return e
+	}
+	words = slices.DeleteFunc(words, func(word string) bool {
+		return slices.ContainsFunc(program.ParseOptions(variable, word), func(f program.Flag) bool {
+			return slices.Contains(replaced, f.Role) || slices.ContainsFunc(options, func(o Option) bool { return o.Role == f.Role })
+		})
+	})
+	for _, o := range options {
+		words = append(words, o.Format(o.Value))
+	}
+	e.env = []corev1.EnvVar{{Name: variable, Value: strings.Join(words, " ")}}
+	return e
+}
+
+// wordsOf returns the options in a variable, and whether that is all of them.
+func wordsOf(p *profile.Profile, variable string) (words []string, complete bool) {
+	for _, e := range p.Definitions(variable) {
+		words = strings.Fields(e.Value)
+		// Anything but a sizing flag is the mark of a redaction, or may be a secret that must not be printed.
+		if len(words) == 0 || slices.ContainsFunc(words, func(word string) bool {
+			return len(program.ParseOptions(variable, word)) == 0 && !strings.HasPrefix(word, "-XX:+") && !strings.HasPrefix(word, "-XX:-")
+		}) {
+			return nil, false
+		}
+	}
+	return words, true
+}
+
+// Fit gives the setting that sizes a program the value that suits a limit. Without such a value, the edit only names it.
+func Fit(s profile.Sizing, limit uint64) Edit {
+	value, fits := s.Fit(limit)
+	e := Set(s.Profile, Option{s.Setting, value})
+	if own, ok := s.Profile.OwnOptions(); ok && s.Flag == nil && s.Form != program.Variable && s.Role == program.HeapMax {
+		e = In(s.Profile, own.Name, e.options...)
+	} else if runtime := s.Profile.Runtime; e.where == "" && runtime.Launcher != nil && s.Profile.RowWith(s.Setting).Name == runtime.Name {
+		e = In(s.Profile, runtime.Options[0].Name, e.options...)
+	}
+	if s.How != "" && (fits || !strings.Contains(s.How, "VALUE")) {
+		e = In(s.Profile, "", e.options...)
+		e.how = strings.ReplaceAll(s.How, "VALUE", value)
+	}
+	switch {
+	case !fits && (s.Unlimited() || s.Follows == program.Unbounded):
+		e.verb = "cap"
+	case fits && s.MayBeLower() && e.how == "":
+		e.condition, e.env = ", unless it is lower already", nil
+	}
+	return e
+}
+
+// OnlyIf turns the edit into advice unless the setting's chain was observed.
+func (e Edit) OnlyIf(observed bool) Edit {
+	if !observed {
+		e.env, e.arguments, e.withheld = nil, nil, true
+	}
+	return e
+}
+
+// Otherwise adds the variables of another edit, for where the arguments cannot be patched.
+func (e Edit) Otherwise(other Edit) Edit {
+	e.env, e.note, e.cautions = other.env, other.note, other.cautions
+	return e
+}
+
+// Because adds a sentence that says why the command sets that variable.
+func (e Edit) Because(note string) Edit {
+	e.note = note
+	return e
+}
+
+// Raising marks an edit whose value is higher than the present one.
+func (e Edit) Raising() Edit {
+	e.verb = "raise"
+	return e
+}
+
+// HasCommand reports whether a command can make the edit.
+func (e Edit) HasCommand() bool { return e.HasValue() && len(e.env)+len(e.arguments) > 0 }
+
+// HasValue is false if no value was computed, or if the table's row is unchecked.
+func (e Edit) HasValue() bool {
+	return !slices.ContainsFunc(e.options, func(o Option) bool { return o.Value == "" || !e.profile.Confirms(o.Setting) })
+}
+
+// Reliable reports whether the edit has a value, and its place is known to take effect.
+func (e Edit) Reliable() bool { return e.HasValue() && !e.withheld }

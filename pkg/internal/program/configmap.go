@@ -1,0 +1,89 @@
+package program
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+)
+
+// The list of ConfigMaps in a bundle.
+const (
+	ConfigMaps     = "configmaps"
+	ConfigMapsFile = "cluster/" + ConfigMaps + ".json"
+)
+
+// Mount is a ConfigMap whose keys a container sees as files.
+type Mount struct {
+	ConfigMap string
+	items     []corev1.KeyToPath
+	subPath   string
+}
+
+// Has reports whether the container sees a key.
+func (m Mount) Has(key string) bool {
+	sees := func(file string) bool {
+		return m.subPath == "" || strings.HasPrefix(file+"/", m.subPath+"/")
+	}
+	if len(m.items) == 0 {
+		return sees(key)
+	}
+	return slices.ContainsFunc(m.items, func(item corev1.KeyToPath) bool { return item.Key == key && sees(cmp.Or(item.Path, key)) })
+}
+
+// rootCertificate is in every pod's service account volume.
+const rootCertificate = "kube-root-ca.crt"
+
+// MountsOf returns the ConfigMaps that a container mounts.
+func MountsOf(pod *corev1.PodSpec, k *corev1.Container) []Mount {
+	var out []Mount
+	for _, mount := range k.VolumeMounts {
+		i := slices.IndexFunc(pod.Volumes, func(v corev1.Volume) bool { return v.Name == mount.Name })
+		if i < 0 {
+			continue
+		}
+		if source := pod.Volumes[i].ConfigMap; source != nil {
+			out = append(out, Mount{source.Name, source.Items, mount.SubPath})
+		}
+		if projected := pod.Volumes[i].Projected; projected != nil {
+			for _, source := range projected.Sources {
+				if source.ConfigMap != nil {
+					out = append(out, Mount{source.ConfigMap.Name, source.ConfigMap.Items, mount.SubPath})
+				}
+			}
+		}
+	}
+	return slices.DeleteFunc(out, func(m Mount) bool { return m.ConfigMap == rootCertificate || m.ConfigMap == "openshift-service-ca.crt" })
+}
+
+// ConfigMapsOf names the ConfigMaps that may hold a container's settings: those that it mounts, or takes sizing variables from.
+func ConfigMapsOf(pod *corev1.PodSpec, k *corev1.Container) []string {
+	var names []string
+	for _, m := range MountsOf(pod, k) {
+		names = append(names, m.ConfigMap)
+	}
+	for _, from := range k.EnvFrom {
+		if from.ConfigMapRef != nil {
+			names = append(names, from.ConfigMapRef.Name)
+		}
+	}
+	for _, e := range k.Env {
+		if ref := KeyRef(e); ref != nil {
+			names = append(names, ref.Name)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// KeyRef is the key that a sizing variable comes from, or nil. A bundle keeps such a key only if it has the variable's name.
+func KeyRef(e corev1.EnvVar) *corev1.ConfigMapKeySelector {
+	if e.ValueFrom == nil || (!IsVariable(e.Name) && !HoldsOptions(e.Name)) {
+		return nil
+	}
+	if ref := e.ValueFrom.ConfigMapKeyRef; ref != nil && ref.Key == e.Name {
+		return ref
+	}
+	return nil
+}

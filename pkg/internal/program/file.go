@@ -1,0 +1,130 @@
+package program
+
+import (
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+)
+
+// Line is a setting in a configuration file.
+type Line struct {
+	Flag
+	// Row is the program whose file has such a setting.
+	Row Name
+	// Text is the line without its indentation and comment.
+	Text    string
+	section string
+}
+
+// With is the line with another value.
+func (l Line) With(value string) string { return Rewrite(l.Text, l.Value, value) }
+
+// Rewrite replaces a value at the end of an argument or line, and keeps its spelling. The old value may have a space before its unit.
+func Rewrite(text, old, value string) string {
+	for i := len(text) - 1; i >= 0; i-- {
+		for _, length := range []int{len(old), len(old) + 1} {
+			if written := text[i:min(i+length, len(text))]; written[0] != ' ' && strings.Replace(written, " ", "", 1) == old {
+				return text[:i] + value + text[i+len(written):]
+			}
+		}
+	}
+	return text
+}
+
+type fileSetting struct {
+	Flag
+	row     Name
+	section string
+}
+
+// fileKey ignores the differences that most programs ignore.
+func fileKey(name string) string { return strings.ToLower(strings.ReplaceAll(name, "-", "_")) }
+
+func fileSettingsOf(rows []Runtime) map[string][]fileSetting {
+	index := map[string][]fileSetting{}
+	for _, r := range rows {
+		for _, s := range r.Settings {
+			if r.File.Name != "" && s.Form != Variable && s.Form != Switch {
+				key := fileKey(s.FileKey())
+				index[key] = append(index[key], fileSetting{Flag{Setting: s, Runtime: r.Base()}, r.Name, r.File.Section})
+			}
+		}
+	}
+	return index
+}
+
+// settingLine has the whole setting, its name, its value and the name in a closing tag.
+var settingLine = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^([<"]?([A-Za-z][\w.-]*)(?:>|"?[ \t]*[=:][ \t]*|[ \t]+)["']?([\w.-]+(?: [KMG]B)?)["']?(?:[;,]|</([\w.-]+)>)?)\s*(?:#.*|//.*)?$`)
+})
+
+// Bounds of what is read of one file.
+const (
+	maxFileLine = 512
+	maxLines    = 64
+)
+
+// ParseFile returns the settings that any program would find in a file, in their order. name is its key in a ConfigMap.
+func ParseFile(name, text string) []Line {
+	var out []Line
+	section := ""
+	for raw := range strings.Lines(text) {
+		line := strings.TrimSpace(raw)
+		if line == "" || line[0] == '#' || len(line) > maxFileLine {
+			continue
+		}
+		found := parseLine(line, section)
+		if holdsJVMOptions(name) {
+			found = parseJVMOption(line)
+		}
+		if len(found) == 0 && raw[0] == line[0] {
+			section = line
+		}
+		if out = append(out, found...); len(out) > 2*maxLines {
+			out = slices.Delete(out, 0, len(out)-maxLines)
+		}
+	}
+	return out[max(0, len(out)-maxLines):]
+}
+
+func holdsJVMOptions(name string) bool { return path.Ext(name) == ".options" || name == "jvm.config" }
+
+func parseJVMOption(line string) []Line {
+	if f, ok := parseFlag("", line, ""); ok && f.Runtime == JVM && f.Form != Variable {
+		return []Line{{Flag: f, Row: JVM, Text: line}}
+	}
+	return nil
+}
+
+func parseLine(line, section string) []Line {
+	m := settingLine().FindStringSubmatch(line)
+	if m == nil {
+		return nil
+	}
+	text, name, value, closing := m[1], m[2], strings.ReplaceAll(m[3], " ", ""), m[4]
+	if closing != "" && closing != name {
+		return nil
+	}
+	var out []Line
+	for _, s := range loaded().inFiles[fileKey(name)] {
+		if f, ok := s.with(value); ok && (s.section == "" || s.section == section) {
+			out = append(out, Line{f, s.row, text, s.section})
+		}
+	}
+	return out
+}
+
+// ReduceFile is what a bundle keeps of a file: its settings, in which [ParseFile] finds the same. It is "" if there are none.
+func ReduceFile(name, text string) string {
+	var kept []string
+	section := ""
+	for _, line := range ParseFile(name, text) {
+		if line.section != "" && line.section != section {
+			section, kept = line.section, append(kept, line.section)
+		}
+		kept = append(kept, line.Text)
+	}
+	return strings.Join(slices.Compact(kept), "\n")
+}

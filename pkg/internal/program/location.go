@@ -1,0 +1,97 @@
+package program
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+)
+
+// Location is an argument of a container that holds a setting's value and nothing else, so that a patch can replace it.
+// Redaction moves arguments, so a bundle has their locations as further words: "@3:work_mem:work_mem=64MB", "@5:--concurrency:6".
+type Location struct {
+	Index int
+	// Name is the setting's, and Text the whole argument.
+	Name, Text string
+}
+
+const locationMark = '@'
+
+// maxIndex bounds the arguments that are located.
+const maxIndex = 999
+
+func (l Location) String() string {
+	return fmt.Sprintf("%c%d:%s:%s", locationMark, l.Index, l.Name, l.Text)
+}
+
+// Locate finds the settings among the unredacted arguments of a program, which may be "".
+func Locate(program string, arguments []string) []Location {
+	var out []Location
+	for i, text := range arguments[:min(len(arguments), maxIndex)] {
+		if !isOneWord(text) {
+			program = "" // a shell command
+			continue
+		}
+		if f, ok := parseFlag(program, text, ""); ok && f.Form != Switch {
+			out = append(out, Location{i, f.Name, text})
+		} else if i+1 < len(arguments) && !ok {
+			if f, ok := parseFlag(program, text, arguments[i+1]); ok {
+				out = append(out, Location{i + 1, f.Name, arguments[i+1]})
+			}
+		}
+		if _, name, known := Recognize(text); known && text[0] != '-' {
+			program = name
+		}
+	}
+	return out[max(0, len(out)-maxFlags):]
+}
+
+func isOneWord(text string) bool {
+	words := split([]string{text})
+	return len(words) == 1 && words[0].text == text
+}
+
+// Locations returns those that a redacted list of arguments has.
+func Locations(words []string) []Location {
+	var out []Location
+	for _, word := range words {
+		if l, ok := parseLocation(word); ok && len(out) < maxFlags {
+			out = append(out, l)
+		}
+	}
+	return out
+}
+
+// parseLocation accepts only a known setting, with a text that is its value, alone or after one of its spellings.
+func parseLocation(word string) (Location, bool) {
+	rest, marked := strings.CutPrefix(word, string(locationMark))
+	digits, rest, _ := strings.Cut(rest, ":")
+	index, err := strconv.ParseUint(digits, 10, 10)
+	if !marked || err != nil {
+		return Location{}, false
+	}
+	for i := range len(rest) { // a name may have a colon: -XX:MaxRAM
+		if f, known := spellings()[rest[:i]]; known && rest[i] == ':' {
+			return Location{int(index), f.Name, rest[i+1:]}, holdsValue(f.Name, rest[i+1:])
+		}
+	}
+	return Location{}, false
+}
+
+func holdsValue(name, text string) bool {
+	if text == "" {
+		return false
+	}
+	if _, ok := spellings()[name].with(text); ok {
+		return true
+	}
+	programs := []string{""}
+	for _, r := range Runtimes() {
+		programs = append(programs, r.Programs...)
+	}
+	for _, program := range programs {
+		if f, ok := parseFlag(program, text, ""); ok && f.Name == name {
+			return true
+		}
+	}
+	return false
+}
