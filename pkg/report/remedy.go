@@ -13,3 +13,13 @@ func Instead(summary string) Remedy { return Remedy{Summary: summary, Alternativ
 
 // NoChange is the conclusion that nothing has to be changed.
 func NoChange(summary string) Remedy { return Remedy{Summary: summary, NoChange: true} }
+
+// ManualSettings are the settings that no command makes.
+func ManualSettings(settings []Setting) (manual []Setting) {
+	for _, s := range settings {
+		if !s.ByCommand {
+			manual = append(manual, s)
+		}
+	}
+	return manual
+}

@@ -237,7 +237,7 @@ type Remedy struct {
 	// Cautions are the risks of the change, however it is applied. Caution is derived from them.
 	Cautions Cautions `json:"cautions,omitempty"`
 	Caution  string   `json:"caution,omitempty"`
-	// Settings are what the user must set in the program's own configuration, because no command reaches it.
+	// Settings are changes of the program's own configuration. The user makes them, unless they are ByCommand.
 	Settings []Setting `json:"settings,omitempty"`
 	// Intent is what a rule asked for, until the check has used it to adjust the fix. It is opaque outside package diagnose.
 	Intent any `json:"-"`
@@ -259,6 +259,13 @@ type Setting struct {
 	Was string `json:"was,omitempty"`
 	// Where names the place to set it, if that is known.
 	Where string `json:"where,omitempty"`
+	// Source is where the present value comes from: "args", "env", "configMap", "image" or "default". In is its variable, or
+	// "CONFIGMAP/KEY", and Old is its text there.
+	Source string `json:"source,omitempty"`
+	In     string `json:"in,omitempty"`
+	Old    string `json:"old,omitempty"`
+	// ByCommand is set if the fix's command makes the change.
+	ByCommand bool `json:"byCommand,omitempty"`
 }
 
 // Outcome is the result of checking a fix before it is shown.

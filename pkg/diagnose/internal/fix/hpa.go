@@ -127,7 +127,7 @@ func (v verdict) underHPA(r report.Remedy) report.Remedy {
 		scalable := o != nil && slices.Contains([]string{"Deployment", "StatefulSet", "ReplicaSet"}, o.Kind)
 		all, err := c.Snap.HorizontalPodAutoscalers()
 		if unread := err != nil || !listed(c, facts.HPAResource, len(inNamespace(all, c.Object.Namespace))); scalable && unread {
-			return withoutHPAs(r)
+			return noteHPAsUnread(r)
 		}
 		return r
 	}

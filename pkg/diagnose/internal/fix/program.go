@@ -46,9 +46,7 @@ func SetArguments(c *facts.Pod, container, summary string, arguments []Argument)
 	patch := func(ops []change.Op) change.Steps { return change.JSONPatch(o.Object, ops...).Making(change.Modifies) }
 	next := followUpOf(c, o)
 	r := report.Remedy{Summary: check.Sentences(summary, next.why), Steps: patch(forward).UndoneBy(patch(back)).Then(next.steps), Cautions: next.cautions}
-	if o.Kind != "CronJob" && len(next.steps) == 0 {
-		r.Warn(report.CautionRollout, "This restarts the pods of the "+o.Kind+".")
-	}
+	r.Warn(report.CautionRollout, rolloutWarning(o, r.Cautions))
 	return check.Spelled(r), true
 }
 

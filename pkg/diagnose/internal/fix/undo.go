@@ -57,7 +57,7 @@ func setByHand(steps change.Steps) (settings []report.Setting) {
 
 // UndoSettings adds to the undo of a fix, which may be nil, how to restore the settings that the user makes by hand.
 func UndoSettings(undo *report.Undo, settings []report.Setting) *report.Undo {
-	if len(settings) == 0 {
+	if settings = report.ManualSettings(settings); len(settings) == 0 {
 		return undo
 	}
 	out := *cmp.Or(undo, &report.Undo{})

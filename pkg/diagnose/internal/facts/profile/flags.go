@@ -229,11 +229,7 @@ func (p *Profile) specFlags() []Flag {
 		}
 		value, configMap := p.fromConfigMap(name)
 		for _, f := range parse(name, value) {
-			written := f.String()
-			if f.Form == program.Variable {
-				written = f.Value
-			}
-			out = append(out, Flag{Flag: f, Source: ConfigMap, Variable: name, ConfigMap: configMap, Key: name, Written: written, rank: at, Evidence: p.configMapEvidence(configMap, name, f.String())})
+			out = append(out, Flag{Flag: f, Source: ConfigMap, Variable: name, ConfigMap: configMap, Key: name, Written: f.String(), rank: at, Evidence: p.configMapEvidence(configMap, name, f.String())})
 		}
 	}
 	for _, r := range program.Runtimes() {

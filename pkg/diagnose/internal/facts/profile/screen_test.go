@@ -133,8 +133,8 @@ func namesSettings(t *testing.T, r program.Runtime) {
 		if answer.Code != c.code || !strings.Contains(screen, s.Name) && (s.Key == "" || !strings.Contains(screen, s.Key)) && !strings.Contains(screen, "'"+s.FileKey()) {
 			t.Errorf("want %s with %s: %s", c.code, s.Name, screen)
 		}
-		if answer.Fix != nil && strings.Contains(answer.Fix.Command, s.Name) && !s.Tested {
-			t.Errorf("no test starts the program with %s, but it is in the command %s", s.Name, answer.Fix.Command)
+		if answer.Fix != nil && strings.Contains(answer.Fix.Command, s.Name) && !s.Verified.Confirmed() {
+			t.Errorf("%s is unchecked, but it is in the command %s", s.Name, answer.Fix.Command)
 		}
 	}
 	if name := cmp.Or(r.AtStart.Name, base.AtStart.Name); name != "" {

@@ -2,6 +2,7 @@ package memsize
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"os"
 	"os/exec"
@@ -18,6 +19,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/profile"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/setting"
 	"github.com/noderes/kubectl-noderes/pkg/internal/program"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -81,30 +83,43 @@ func (s started) run(t *testing.T, env []corev1.EnvVar) map[string]uint64 {
 	return figures
 }
 
+// variablesOf are the variables that a remedy's edits set.
+func variablesOf(t *testing.T, r report.Remedy) (out []corev1.EnvVar) {
+	t.Helper()
+	for _, e := range r.Steps.Edits() {
+		for _, list := range regexp.MustCompile(`"env":(\[.*?\])`).FindAllSubmatch(e.Patch, -1) {
+			if err := json.Unmarshal(list[1], &out); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	return out
+}
+
 // TestProgramsAcceptCommands starts the real program with each variable and setting that a command may set, and asks it for the result.
 func TestProgramsAcceptCommands(t *testing.T) {
 	const size = 112 * Mi
-	heap := func(p *profile.Profile) Edit {
+	heap := func(p *profile.Profile) setting.Edit {
 		now, _ := p.Heap(Gi)
 		return SetHeap(p, now, size)
 	}
-	pool := func(role program.Role) func(*profile.Profile) Edit {
-		return func(p *profile.Profile) Edit {
+	pool := func(role program.Role) func(*profile.Profile) setting.Edit {
+		return func(p *profile.Profile) setting.Edit {
 			s, _ := p.Runtime.Setting(role)
 			f, _ := p.Flag(role)
-			return setJVM(p, &f, nil, Sized(s, size)).OnlyIf(p.Observed(&f))
+			return setJVM(p, &f, nil, setting.Sized(s, size)).OnlyIf(p.Observed(&f))
 		}
 	}
-	procs := func(p *profile.Profile) Edit {
+	procs := func(p *profile.Profile) setting.Edit {
 		s, _ := p.Runtime.Setting(program.CPUs)
-		return Set(p, Option{s, "3"})
+		return setting.Set(p, setting.Option{Setting: s, Value: "3"})
 	}
 	env := func(name, value string) []corev1.EnvVar { return []corev1.EnvVar{{Name: name, Value: value}} }
 	const large = "-Xms256m -Xmx256m"
 	fixedHeap := map[string]uint64{"MaxHeapSize": size, "InitialHeapSize": size}
 	cases := []struct {
 		started
-		edit func(*profile.Profile) Edit
+		edit func(*profile.Profile) setting.Edit
 		want map[string]uint64
 	}{
 		{started{"java", large, nil}, heap, fixedHeap},
@@ -122,35 +137,36 @@ func TestProgramsAcceptCommands(t *testing.T) {
 	}
 	covered := map[string]bool{}
 	for _, c := range cases {
-		e := c.edit(c.profile(t))
-		if len(e.env) != 1 {
-			t.Errorf("%+v: no command, but %s", c.started, e.advice())
+		remedy := c.edit(c.profile(t)).Remedy("", corev1.ResourceRequirements{})
+		set := variablesOf(t, remedy)
+		if len(set) != 1 {
+			t.Errorf("%+v: no command, but %+v", c.started, remedy.Settings)
 			continue
 		}
-		covered[e.env[0].Name] = true
-		for _, o := range e.options {
-			covered[o.Name] = true
+		covered[set[0].Name] = true
+		for _, f := range program.ParseOptions(set[0].Name, set[0].Value) {
+			covered[f.Name] = true
 		}
-		if warns := e.cautions.Has(report.CautionOverwrite); warns != (c.env == nil) {
-			t.Errorf("%v: warning of the image's value: %t", e.env, warns)
+		if warns := remedy.Cautions.Has(report.CautionOverwrite); warns != (c.env == nil) {
+			t.Errorf("%v: warning of the image's value: %t", set, warns)
 		}
-		t.Run(e.env[0].Name+"="+strings.Fields(e.env[0].Value)[0], func(t *testing.T) {
-			got := c.run(t, e.env)
+		t.Run(set[0].Name+"="+strings.Fields(set[0].Value)[0], func(t *testing.T) {
+			got := c.run(t, set)
 			for name, want := range c.want {
 				if got[name] != want {
-					t.Errorf("with %v, %s is %d, want %d", e.env, name, got[name], want)
+					t.Errorf("with %v, %s is %d, want %d", set, name, got[name], want)
 				}
 			}
 		})
 	}
 	for _, r := range program.Runtimes() {
 		for _, s := range r.Settings {
-			if s.Tested && !covered[s.Name] {
+			if s.Verified == program.Run && !covered[s.Name] {
 				t.Errorf("no case starts %s with %s", r.Name, s.Name)
 			}
 		}
 		for _, o := range r.Options {
-			if o.Tested && !covered[o.Name] {
+			if o.Verified == program.Run && !covered[o.Name] {
 				t.Errorf("no case starts %s with %s", r.Name, o.Name)
 			}
 		}

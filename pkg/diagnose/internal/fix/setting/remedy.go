@@ -108,11 +108,11 @@ func (e Edit) place() string {
 
 // text is an option in the syntax of its place. A line that was seen keeps its spelling.
 func (e Edit) text(o Option) string {
+	if f := e.present(o); f != nil && f.Written != "" && f.Form != program.Variable {
+		return program.Rewrite(f.Written, f.Value, o.Value)
+	}
 	if !e.inFile() {
 		return e.row().AsArgument(o.Setting, o.Value)
-	}
-	if f := e.present(o); f != nil && f.Written != "" {
-		return program.Rewrite(f.Written, f.Value, o.Value)
 	}
 	return e.row().AsLine(o.Setting, o.Value)
 }
@@ -159,13 +159,10 @@ var sourceNames = map[profile.Source]string{
 func (e Edit) settings(byCommand bool) []report.Setting {
 	var out []report.Setting
 	for _, o := range e.options {
-		s := report.Setting{Name: cmp.Or(o.Label, o.Name), Value: o.Value, Argument: e.row().AsArgument(o.Setting, o.Value), Where: e.place(), ByCommand: byCommand,
+		s := report.Setting{Name: cmp.Or(o.Label, o.Name), Value: o.Value, Argument: e.text(o), Where: e.place(), ByCommand: byCommand,
 			Source: sourceNames[e.profile.Effective(o.Setting).Source]}
-		if e.inConfigMap() {
-			s.Argument = e.text(o)
-		}
 		if f := e.present(o); f != nil {
-			s.Was, s.Old, s.In = f.Value, cmp.Or(f.Written, f.String()), f.Variable
+			s.Was, s.Old, s.In = f.Value, cmp.Or(f.Written, f.Text()), f.Variable
 			if f.Source == profile.ConfigMap {
 				s.In = f.ConfigMap + "/" + f.Key
 			}
