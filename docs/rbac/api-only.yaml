@@ -10,7 +10,7 @@ rules:
   verbs: [get, list]
 # Not needed with --no-inspect.
 - apiGroups: [""]
-  resources: [pods/log, configmaps]
+  resources: [pods/log]
   verbs: [get]
 - apiGroups: [""]
   resources: [nodes]

@@ -207,3 +207,6 @@ func sessionMemory(u full) (cause, bool) {
 		Leads: largeSession || now.Bytes*uint64(len(h.processes)) > u.limit, If: "If the sorts must stay in memory"})
 	return why, true
 }
+
+// filled reports whether the container was killed, or its usage was measured.
+func (u full) filled() bool { return u.killed || u.fill.total > 0 }

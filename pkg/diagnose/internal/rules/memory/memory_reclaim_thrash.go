@@ -130,8 +130,8 @@ func thrashCause(c *facts.Pod, m memcg.Group, r refaults) cause {
 	default:
 		why.reason, why.shortFix = reasonFilesInUse, "raise the memory limit"
 		why.text = fmt.Sprintf("The files in use need more than the %s of page cache that fits beside %s of anonymous memory", memsize.Text(now.file), memsize.Text(now.anon))
-		if setting := u.orSetting(); setting != "" && now.anon > now.file {
-			why.remedies = u.raise(u.more(setting))
+		if instead := u.settingInstead(); len(instead) > 0 && now.anon > now.file {
+			why.remedies = u.raise(u.more(), instead...)
 		}
 		if mapped := now.stat("file_mapped"); mapped > now.file/2 {
 			why.text += fmt.Sprintf("; %s of it is mapped", memsize.Text(mapped))
