@@ -266,6 +266,8 @@ type Setting struct {
 	Old    string `json:"old,omitempty"`
 	// ByCommand is set if the fix's command makes the change.
 	ByCommand bool `json:"byCommand,omitempty"`
+	// Instruction is the manual step that makes it, together with the other settings in its place.
+	Instruction string `json:"-"`
 }
 
 // Outcome is the result of checking a fix before it is shown.

@@ -95,7 +95,13 @@ func procedure(r report.Remedy) (out []report.Step) {
 		if slices.ContainsFunc(r.Settings[:i], samePlace) {
 			continue
 		}
-		out = append(out, report.Step{Manual: instruction(slices.DeleteFunc(slices.Clone(r.Settings), func(other report.Setting) bool { return !samePlace(other) }))})
+		var arguments []string
+		for _, other := range r.Settings[i:] {
+			if samePlace(other) {
+				arguments = append(arguments, other.Argument)
+			}
+		}
+		out = append(out, report.Step{Manual: cmp.Or(s.Instruction, "Set "+Join(arguments)+" in "+cmp.Or(s.Where, "the program's arguments or configuration")+".")})
 	}
 	for i, step := range r.Steps {
 		if manual, yaml := r.Steps.Instructions(i); manual != "" {
@@ -105,24 +111,4 @@ func procedure(r report.Remedy) (out []report.Step) {
 		}
 	}
 	return out
-}
-
-// instruction says how to make some settings in one place. A line of a ConfigMap is quoted as it is, and as it must be.
-func instruction(settings []report.Setting) string {
-	var parts []string
-	where := cmp.Or(settings[0].Where, "the program's arguments or configuration")
-	if settings[0].Source != "configMap" {
-		for _, s := range settings {
-			parts = append(parts, s.Argument)
-		}
-		return "Set " + Join(parts) + " in " + where + "."
-	}
-	for _, s := range settings {
-		if s.Old == "" {
-			parts = append(parts, "add '"+s.Argument+"'")
-		} else {
-			parts = append(parts, "replace '"+s.Old+"' with '"+s.Argument+"'")
-		}
-	}
-	return "In " + where + ", " + Join(parts) + "."
 }

@@ -34,7 +34,7 @@ func (e Edit) Remedy(goal string, resources corev1.ResourceRequirements) report.
 		return e.withRisks(r)
 	}
 	r := report.Remedy{Summary: goal}
-	if needsClause := !e.HasValue() || e.how != "" || e.condition != ""; needsClause && !strings.Contains(goal, e.Clause()) {
+	if !e.HasValue() && !strings.Contains(goal, e.Clause()) {
 		r.Summary = check.Sentences(goal, check.Sentence(e.Clause())+".")
 	}
 	switch {
@@ -152,6 +152,22 @@ func (e Edit) Clause() string {
 	return fmt.Sprintf("set %s in %s%s", strings.Join(texts, " "), e.place(), e.condition)
 }
 
+// instruction is the manual step. A line of a ConfigMap is quoted as it is, and as it must be.
+func (e Edit) instruction() string {
+	if !e.inConfigMap() {
+		return check.Sentence(e.Clause()) + "."
+	}
+	var parts []string
+	for _, o := range e.options {
+		if f := e.present(o); f != nil && f.Source == profile.ConfigMap {
+			parts = append(parts, fmt.Sprintf("replace '%s' with '%s'", f.Written, e.text(o)))
+		} else {
+			parts = append(parts, fmt.Sprintf("add '%s'", e.text(o)))
+		}
+	}
+	return fmt.Sprintf("In %s, %s.", e.where, check.Join(parts))
+}
+
 var sourceNames = map[profile.Source]string{
 	profile.Env: "env", profile.Args: "args", profile.ConfigMap: "configMap", profile.CommandLine: "image", profile.AppDefault: "default", profile.RuntimeDefault: "default",
 }
@@ -159,7 +175,7 @@ var sourceNames = map[profile.Source]string{
 func (e Edit) settings(byCommand bool) []report.Setting {
 	var out []report.Setting
 	for _, o := range e.options {
-		s := report.Setting{Name: cmp.Or(o.Label, o.Name), Value: o.Value, Argument: e.text(o), Where: e.place(), ByCommand: byCommand,
+		s := report.Setting{Name: cmp.Or(o.Label, o.Name), Value: o.Value, Argument: e.text(o), Where: e.place(), ByCommand: byCommand, Instruction: e.instruction(),
 			Source: sourceNames[e.profile.Effective(o.Setting).Source]}
 		if f := e.present(o); f != nil {
 			s.Was, s.Old, s.In = f.Value, cmp.Or(f.Written, f.Text()), f.Variable

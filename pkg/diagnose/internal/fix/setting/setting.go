@@ -53,9 +53,7 @@ const (
 func Set(p *profile.Profile, options ...Option) Edit {
 	s, f := options[0], p.Effective(options[0].Setting).Flag
 	switch {
-	case f != nil && f.Source == profile.ConfigMap:
-		return InPlaceOf(p, f, options...)
-	case f != nil && f.Source == profile.Args:
+	case f != nil && (f.Source == profile.ConfigMap || f.Source == profile.Args):
 		return InPlaceOf(p, f, options...)
 	case s.Form == program.Variable && (f == nil || f.Source == profile.Env || s.Script):
 		return asVariables(p, f, options)
@@ -80,6 +78,10 @@ func InPlaceOf(p *profile.Profile, f *profile.Flag, options ...Option) Edit {
 		e.where = "ConfigMap " + f.ConfigMap + ", key " + f.Key
 	case profile.Args:
 		e.where, e.arguments = inArgs, e.located()
+	default:
+		if p.Container.Command != nil { // it replaces the entrypoint
+			e.where = "the container's command or its start script"
+		}
 	}
 	return e
 }
@@ -160,7 +162,8 @@ func wordsOf(p *profile.Profile, variable string) (words []string, complete bool
 func Fit(s profile.Sizing, limit uint64) Edit {
 	value, fits := s.Fit(limit)
 	e := Set(s.Profile, Option{s.Setting, value})
-	if own, ok := s.Profile.OwnOptions(); ok && s.Flag == nil && s.Form != program.Variable && s.Role == program.HeapMax {
+	unseenHeapFlag := s.Flag == nil && s.Form != program.Variable && s.Role == program.HeapMax
+	if own, ok := s.Profile.OwnOptions(); ok && unseenHeapFlag {
 		e = In(s.Profile, own.Name, e.options...)
 	} else if runtime := s.Profile.Runtime; e.where == "" && runtime.Launcher != nil && s.Profile.RowWith(s.Setting).Name == runtime.Name {
 		e = In(s.Profile, runtime.Options[0].Name, e.options...)

@@ -39,10 +39,11 @@ func (u full) settingInstead() []report.Remedy {
 	row, _ := u.program().Row()
 	// GOMEMLIMIT has an alternative of its own, because it does not bound live data.
 	heapFilled := u.killed && u.heapFills() && u.Runtime.Name != program.Go
+	alreadyFew := s.Flag == nil && s.Unit == 0 && s.Follows == program.Limit
 	switch {
 	case isHeap && row.GrowsWith != "":
 		return []report.Remedy{u.toStay("reduce " + row.GrowsWith)}
-	case s.AtMinimum(u.limit):
+	case s.AtMinimum(u.limit), alreadyFew && u.Container.Resources.Limits.Cpu().Value() == 1:
 		return nil
 	case ok, isHeap && heapFilled:
 		return []report.Remedy{setting.Fit(s, u.limit).Instead(memsize.StayAt(u.limit))}
