@@ -101,7 +101,8 @@ func (x *index) resolve(r *Runtime, s *Sizer) {
 			own := s.Setting
 			s.Setting = from.Settings[i]
 			s.Risk, s.AtCap = cmp.Or(own.Risk, s.Risk), cmp.Or(own.AtCap, s.AtCap)
-			if from.Name != r.Name { // a borrowed setting was not verified with this program
+			// A borrowed setting was not verified with this program, unless its runtime was run with it.
+			if ofRuntime := from.Name == r.RunsOn && s.Verified == Run; from.Name != r.Name && !ofRuntime {
 				s.Verified = own.Verified
 			}
 			return

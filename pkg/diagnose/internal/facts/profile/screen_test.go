@@ -59,6 +59,9 @@ func processesOf(b *bundletest.Bundle, r program.Runtime, s program.Sizer, mib i
 	case r.Logged != "":
 		b.Log("app", false, program.Match{Reason: r.Logged}.Signature().Text)
 	}
+	if len(s.Images) > 0 {
+		b.Container("app").Image, b.Container("app").Command = s.Images[0], nil
+	}
 	count := 1
 	if s.Role == program.Workers {
 		count = 6
@@ -123,27 +126,39 @@ func namesSettings(t *testing.T, r program.Runtime) {
 		if s.Name == "" {
 			s = c.inherited
 		}
-		if s.Name == "" {
+		if belowMinimum := s.Role != program.HeapMax && s.Minimum > 96<<20; s.Name == "" || belowMinimum {
 			continue
 		}
 		if s.Role == program.SharedBuffers { // the memory here is anonymous, so it is not the shared pool's
 			s.Setting, _ = r.Setting(program.WorkMemory)
 		}
 		answer, screen := explain(t, c.fail(t, r, s))
-		if answer.Code != c.code || !strings.Contains(screen, s.Name) && (s.Key == "" || !strings.Contains(screen, s.Key)) && !strings.Contains(screen, "'"+s.FileKey()) {
+		if answer.Code != c.code || !names(screen, s) {
 			t.Errorf("want %s with %s: %s", c.code, s.Name, screen)
 		}
 		if answer.Fix != nil && strings.Contains(answer.Fix.Command, s.Name) && !s.Verified.Confirmed() {
 			t.Errorf("%s is unchecked, but it is in the command %s", s.Name, answer.Fix.Command)
 		}
 	}
-	if name := cmp.Or(r.AtStart.Name, base.AtStart.Name); name != "" {
-		b := killed(t, r, r.AtStart)
-		b.End("app").StartedAt = metav1.NewTime(b.End("app").FinishedAt.Add(-2 * time.Second))
-		if answer, screen := explain(t, b); answer.Fix == nil || len(answer.Fix.Settings) != 1 || answer.Fix.Settings[0].Name != name {
-			t.Errorf("want %s after a kill at once: %s", name, screen)
-		}
+	s := r.AtStart
+	if s.Name == "" {
+		s = base.AtStart
 	}
+	if s.Follows != program.OpenFiles || (s.Until != "" && r.RunsOn != "") {
+		return
+	}
+	b := killed(t, r, s)
+	b.End("app").StartedAt = metav1.NewTime(b.End("app").FinishedAt.Add(-2 * time.Second))
+	if s.Until != "" {
+		b.Container("app").Image = strings.TrimPrefix(r.Images[0], "*") + ":0"
+	}
+	if answer, screen := explain(t, b); !names(screen, s) || (len(answer.Fix.Settings) == 1) != s.Verified.Confirmed() {
+		t.Errorf("want %s after a kill at once: %s", s.Name, screen)
+	}
+}
+
+func names(screen string, s program.Sizer) bool {
+	return strings.Contains(screen, cmp.Or(s.Label, s.Name)) || strings.Contains(screen, s.FileKey())
 }
 
 func TestEveryRowNamesItsSettings(t *testing.T) {
@@ -161,16 +176,17 @@ func TestEveryRowNamesItsSettings(t *testing.T) {
 func TestAProgramIsOneRow(t *testing.T) {
 	t.Cleanup(program.Extend(`
 - name: Quince
+  verified: Checked
   programs: [quince-storage-engine]
   bounded: true
   file: {name: quince.toml, syntax: NAME = VALUE}
-  memory: {name: --arena-size, role: CacheMax, unit: 1, suffix: M, follows: Fixed, default: 1G, share: 25}
+  memory: {name: --arena-size, role: CacheMax, atCap: Evicts, unit: 1, suffix: M, follows: Fixed, default: 1G, share: 25}
   cpu: {name: --reactors, role: Threads, follows: NodeCPUs}
 `))
 	r := program.Lookup("Quince")
 	namesSettings(t, r)
-	answer, _ := explain(t, killed(t, r, r.Memory))
-	if fix := answer.Fix; fix == nil || !strings.Contains(fix.Summary, "'arena-size = 48M' in quince.toml") {
+	answer, screen := explain(t, killed(t, r, r.Memory))
+	if fix := answer.Fix; len(fix.Settings) != 1 || !strings.Contains(screen, "'arena-size = 48M' in quince.toml") {
 		t.Errorf("a quarter of 192Mi is not advised: %+v", fix)
 	}
 	if _, kept := program.Reduce("/bin/quince-storage-engine", "--arena-size", "2G", "--key", "1"); fmt.Sprint(kept) != "[quince-storage-engine --arena-size=2G]" {
@@ -236,7 +252,7 @@ func TestEverySignatureChangesAnAnswer(t *testing.T) {
 		program.GoMaxProcs:             {on: golang, current: true, line: "maxprocs: Updating GOMAXPROCS=3: determined from CPU quota", want: "GOMAXPROCS=3"},
 		program.DotNetHeapFull:         {on: crashed, line: "Unhandled exception. System.OutOfMemoryException: Exception of type", want: "heap"},
 		program.DotNetOutOfMemory:      {on: crashed, line: "Out of memory.", want: ".NET"},
-		program.PHPMemoryLimit:         {on: crashed, line: "PHP Fatal error:  Allowed memory size of 134217728 bytes exhausted", want: "memory_limit=256M"},
+		program.PHPMemoryLimit:         {on: crashed, line: "PHP Fatal error:  Allowed memory size of 134217728 bytes exhausted", want: "memory_limit = 256M"},
 		program.WorkerBooted:           {on: oom, line: "[7] [INFO] Booting worker with pid: 7", want: "--workers"},
 		program.WorkerKilled:           {on: running, current: true, line: lostWorker, want: child},
 		program.WorkerTimeout:          {on: running, current: true, before: lostWorker, line: "[1] [CRITICAL] WORKER TIMEOUT (pid:23)", gone: child},

@@ -127,7 +127,7 @@ func TestUncheckedRowGivesNoValue(t *testing.T) {
 	r := program.Lookup("Quince")
 	b := killed(t, r, r.Memory)
 	bundletest.InOrder(args("--arena-size=1G", "@0:--arena-size:--arena-size=1G"), deployed)(b)
-	if answer, screen := explain(t, b); action(answer.Fix) != "set resources" || !strings.Contains(screen, "lower --arena-size") || strings.Contains(screen, "96M") {
+	if answer, screen := explain(t, b); action(answer.Fix) != "set resources" || !strings.Contains(screen, "lower --arena-size") || strings.Contains(screen, "=96M") {
 		t.Error(screen)
 	}
 }

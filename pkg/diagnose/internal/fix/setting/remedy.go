@@ -175,8 +175,11 @@ var sourceNames = map[profile.Source]string{
 func (e Edit) settings(byCommand bool) []report.Setting {
 	var out []report.Setting
 	for _, o := range e.options {
-		s := report.Setting{Name: cmp.Or(o.Label, o.Name), Value: o.Value, Argument: e.text(o), Where: e.place(), ByCommand: byCommand, Instruction: e.instruction(),
+		s := report.Setting{Name: cmp.Or(o.Label, o.Name), Value: o.Value, Argument: e.row().AsArgument(o.Setting, o.Value), Where: e.place(), ByCommand: byCommand, Instruction: e.instruction(),
 			Source: sourceNames[e.profile.Effective(o.Setting).Source]}
+		if e.inConfigMap() {
+			s.Argument = e.text(o)
+		}
 		if f := e.present(o); f != nil {
 			s.Was, s.Old, s.In = f.Value, cmp.Or(f.Written, f.Text()), f.Variable
 			if f.Source == profile.ConfigMap {

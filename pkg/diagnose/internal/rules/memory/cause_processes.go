@@ -73,7 +73,7 @@ func (u full) pool() (pool, bool) {
 		if uint64(len(profile.Pool(all)))*w.each < u.limit/2 || w.each > u.limit/5*3 {
 			return w, false // they are not what filled the limit, or only one of them did
 		}
-		w.each -= min(u.sharedWithParent(all), w.parent, w.each/2)
+		w.each -= min(u.sharedWithParent(all), w.parent) / 2 // a worker may yet write to the other half
 	} else if len(all) > 0 && all[0].Private() > u.limit/2 {
 		return w, false
 	}
@@ -210,7 +210,8 @@ func manyWorkers(u full) (cause, bool) {
 	if w.each > 0 {
 		why.text = fmt.Sprintf("%d %s processes of up to %s each share the limit", w.workers, u.holders()[0].name(), memsize.Text(w.each))
 		// They were killed while they grew, so their sizes are a lower bound.
-		if all := memsize.WithHeadroom(w.workers*w.each + w.parent); all > memsize.StepOn(u.Pod, u.limit) || (w.grown && all > u.limit) {
+		all := memsize.WithHeadroom(w.workers*w.each + w.parent)
+		if measured := w.grown && w.configured && all > u.limit; measured || all > memsize.StepOn(u.Pod, u.limit) {
 			need = memsize.Need{Limit: all, Why: fmt.Sprintf("that holds %d workers.", w.workers)}
 			why.arithmetic = fmt.Sprintf("%d × %s + %s + 25%% ≈ %s", w.workers, memsize.Text(w.each), memsize.Text(w.parent), memsize.Text(all))
 		}

@@ -76,7 +76,7 @@ func sizedByNode(u full) (cause, bool) {
 	switch s.Follows {
 	case program.NodeMemory:
 		ok = !s.Guess && nodeMemory(u.Pod) > u.limit/2*3
-		matches = virtual/2 >= u.limit && virtual >= nodeMemory(u.Pod)/10
+		matches = s.Role != program.MemoryMax && virtual/2 >= u.limit && virtual >= nodeMemory(u.Pod)/10 // a mere ceiling reserves nothing
 		why.text += fmt.Sprintf(", and the node has %s", memsize.Text(nodeMemory(u.Pod)))
 	case program.OpenFiles: // a usual limit on open files costs little
 		ok = virtual/4 >= u.limit || (virtual == 0 && u.immediate())
