@@ -32,8 +32,12 @@ type verifyOptions struct {
 	after func(time.Duration) <-chan time.Time
 }
 
-// defaultRolloutTimeout is the default progressDeadlineSeconds of a Deployment.
-const defaultRolloutTimeout = 10 * time.Minute
+const (
+	// defaultRolloutTimeout is the default progressDeadlineSeconds of a Deployment.
+	defaultRolloutTimeout = 10 * time.Minute
+	// defaultRolloutLimit bounds the wait for a rollout that makes progress, unless --rollout-timeout is set.
+	defaultRolloutLimit = 30 * time.Minute
+)
 
 // NewCmdVerify checks whether a fix worked.
 func NewCmdVerify(streams genericiooptions.IOStreams) *cobra.Command {
@@ -52,7 +56,8 @@ func newCmdVerify(streams genericiooptions.IOStreams, after func(time.Duration) 
 			status is 0 for fixed, 2 for the other answers, and 1 for an error.
 
 			By default it watches twice as long as the failure used to take, from 2 to 30 minutes, and a
-			Job until it completes. Ctrl-C prints what is known so far. For an operator's kind, such as
+			Job until it completes. It states its time limit at the start, and Ctrl-C prints what is known
+			so far. It does not see whether requests succeed. For an operator's kind, such as
 			database/main, run it after the operator has replaced the pods.`),
 		Example: templates.Examples(`
 			# Did the fix for a Deployment work?
@@ -83,7 +88,7 @@ func newCmdVerify(streams genericiooptions.IOStreams, after func(time.Duration) 
 	addNamespaceFlag(cmd, &o.namespace)
 	flags.StringVar(&o.forFlag, "for", "", "How long to watch after the rollout, such as 10m")
 	flags.DurationVar(&o.interval, "interval", defaultInterval, "Longest time between samples")
-	flags.DurationVar(&o.watch.RolloutTimeout, "rollout-timeout", defaultRolloutTimeout, "How long to wait for the rollout")
+	flags.DurationVar(&o.watch.RolloutTimeout, "rollout-timeout", defaultRolloutTimeout, "How long to wait for the rollout. If not set, a rollout that makes progress gets up to 30m")
 	for _, name := range []string{"for", "interval", "rollout-timeout"} {
 		mustRegister(cmd, name, cobra.NoFileCompletions)
 	}
@@ -102,6 +107,9 @@ func (o *verifyOptions) Complete(cmd *cobra.Command, args []string) error {
 	var err error
 	if o.watch.Of, err = o.subject(cmd, typedNames(args)); err != nil {
 		return err
+	}
+	if !cmd.Flags().Changed("rollout-timeout") {
+		o.watch.RolloutLimit = defaultRolloutLimit
 	}
 	if o.forFlag != "" {
 		if o.watch.For, err = parseDays("--for", o.forFlag); err != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"sync"
 	"time"
 
@@ -29,6 +30,10 @@ type watcher struct {
 	// objects is the latest reading of the subject, nil before the first.
 	objects *snapshot.Snapshot
 	sampled int
+	began   time.Time
+	// reported is the progress that was last written as a line, nil before the first.
+	reported  *diagnose.WatchProgress
+	extension string
 }
 
 // watchCluster watches until there is an answer, and returns the snapshot that has it.
@@ -37,13 +42,19 @@ func (o *verifyOptions) watchCluster(ctx context.Context) (*snapshot.Snapshot, e
 	if err != nil {
 		return nil, err
 	}
+	ctx, stop := untilSignal(ctx)
+	defer stop()
+	defer outlivePipe()()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if !w.line.isTerminal {
+		w.line.w = cancelingWriter{w.line.w, cancel}
+	}
 	if of := o.watch.Of; of.Kind.IsCustom() {
 		w.tell(hinted + "the rollout of " + of.String() + " is not known, so its present pods count as new ones")
 	}
-	ctx, stop := untilSignal(ctx)
-	defer stop()
 	var last *snapshot.Snapshot
-	for done := false; !done; done = err != nil || ctx.Err() != nil || w.seen.Progress().Done {
+	for done := false; !done; done = err != nil || ctx.Err() != nil || w.isOver(w.seen.Progress()) {
 		w.sampler = collect.NewTop(w.client, w.usage)
 		err = w.follow(ctx)
 		w.sampler.Close()
@@ -62,6 +73,25 @@ func (o *verifyOptions) watchCluster(ctx context.Context) (*snapshot.Snapshot, e
 	return w.seen.AddTo(last, false)
 }
 
+// cancelingWriter ends the watch when its reader is gone, such as head, so that the debug pods are deleted.
+type cancelingWriter struct {
+	io.Writer
+	cancel context.CancelFunc
+}
+
+func (w cancelingWriter) Write(data []byte) (int, error) {
+	n, err := w.Writer.Write(data)
+	if err != nil {
+		w.cancel()
+	}
+	return n, err
+}
+
+// isOver also applies the bound by the local clock, because the watch has the times of the API server.
+func (w *watcher) isOver(p diagnose.WatchProgress) bool {
+	return p.Done || time.Since(w.began) >= p.Bound+w.interval
+}
+
 func (o *verifyOptions) newWatcher() (*watcher, error) {
 	if o.cluster.timeout <= 0 {
 		return nil, fmt.Errorf("--timeout=%s must be greater than 0", o.cluster.timeout)
@@ -73,7 +103,7 @@ func (o *verifyOptions) newWatcher() (*watcher, error) {
 	if o.watch.Of.Namespace, err = o.cluster.namespace(o.namespace); err != nil {
 		return nil, err
 	}
-	w := &watcher{verifyOptions: o, line: newProgressLine(o.ErrOut), seen: diagnose.NewWatch(o.watch)}
+	w := &watcher{verifyOptions: o, line: newProgressLine(o.ErrOut), seen: diagnose.NewWatch(o.watch), began: time.Now()}
 	if w.client, err = o.cluster.client(); err != nil {
 		return nil, err
 	}
@@ -101,7 +131,6 @@ func (w *watcher) warn(text string) { w.line.above("warning: " + render.Escape(t
 // follow samples until the watch is done or ctx is. Readings that fail are tried again for as long as --timeout.
 func (w *watcher) follow(ctx context.Context) error {
 	var failingSince time.Time
-	var lastLogged *diagnose.WatchProgress
 	for {
 		begin := time.Now()
 		s, err := w.readObjects(ctx)
@@ -124,18 +153,40 @@ func (w *watcher) follow(ctx context.Context) error {
 			}
 		}
 		p := w.seen.Progress()
-		if dry, _ := w.cluster.access.dry(); p.Done || dry {
+		if dry, _ := w.cluster.access.dry(); w.isOver(p) || dry {
 			return nil
 		}
-		if w.line.say(p.Text); !w.line.isTerminal && (lastLogged == nil || lastLogged.RolledOut != p.RolledOut) {
-			lastLogged = &p
-			w.tell(w.watch.Of.String() + ": " + p.Text)
-		}
+		w.report(p)
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-w.after(w.pause(p) - time.Since(begin)):
+		case <-w.after(min(w.pause(p), p.Bound-p.Elapsed) - time.Since(begin)):
 		}
+	}
+}
+
+// report shows the progress: in place on a terminal, and otherwise as a line for each change and at least one a minute.
+func (w *watcher) report(p diagnose.WatchProgress) {
+	const maxSilence = 55 * time.Second // leaves time for a reading
+	first := w.reported == nil
+	if first {
+		w.tell(p.Plan)
+	}
+	if p.Extension != "" && p.Extension != w.extension {
+		w.extension = p.Extension
+		w.tell(p.Extension)
+	}
+	w.line.say(p.Text)
+	p.Elapsed = max(p.Elapsed, time.Since(w.began)) // it stands still while readings fail
+	changed := first || p.Phase != w.reported.Phase
+	if !changed && p.Elapsed+w.pause(p)-w.reported.Elapsed < maxSilence {
+		return
+	}
+	if w.reported = &p; !w.line.isTerminal {
+		w.tell(w.watch.Of.String() + ": " + p.Text)
+	}
+	if changed && len(p.RunNow) > 0 {
+		w.tell(hinted + "to start a Job now, run: " + p.RunNow.String())
 	}
 }
 
@@ -163,12 +214,12 @@ func (w *watcher) deleted() error {
 	return err
 }
 
-// readObjects reads the subject and its pods, and the first time their history.
+// readObjects reads the subject and its pods, and the first time their events and history.
 func (w *watcher) readObjects(ctx context.Context) (s *snapshot.Snapshot, err error) {
 	ctx, cancel := context.WithTimeout(ctx, w.cluster.timeout)
 	defer cancel()
 	want := collect.Request{Watched: &w.watch.Of, ObjectsOnly: true, Tool: collect.ToolName + " " + versionInfo().Version, Now: time.Now()}
-	if w.objects == nil && w.history.since > 0 {
+	if want.EarlierFailures = w.objects == nil; want.EarlierFailures {
 		if want.History, err = w.history.request(); err != nil {
 			return nil, err
 		}

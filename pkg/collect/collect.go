@@ -33,8 +33,10 @@ type Request struct {
 	Select *workload.Selection
 	// Watched asks for a pod, or a workload with its revisions and pods, without their nodes. If it is not there, that is the error of
 	// the run. ObjectsOnly leaves out what a fix is checked against.
-	Watched     *workload.Ref
-	ObjectsOnly bool
+	Watched *workload.Ref
+	// EarlierFailures also asks for the events and the history of its pods that are gone.
+	EarlierFailures bool
+	ObjectsOnly     bool
 	// Census asks for what is wrong with many.
 	Census *Census
 	// NodeLabels asks for the nodes too that it matches, nil for none.
@@ -154,6 +156,9 @@ func Collect(ctx context.Context, client *Client, want Request) (*snapshot.Snaps
 	withHistory := chosen
 	if err == nil && want.Watched != nil {
 		withHistory, err = c.watched(ctx, *want.Watched)
+		if err == nil && want.EarlierFailures {
+			c.restartEvents(ctx, *want.Watched)
+		}
 	}
 	if unknown := c.unknownNamespace(ctx, want); unknown != nil {
 		err = unknown

@@ -120,6 +120,9 @@ func (h *History) lost(why string) {
 // sinceKilled returns the time range that covers the last kill of each container whose events have expired, or 0 if there is none.
 func (c *collector) sinceKilled(want Request, chosen []selectedPod, now time.Time) time.Duration {
 	const minRange, maxRange = 12 * time.Hour, 7 * 24 * time.Hour
+	if want.EarlierFailures {
+		return 24 * time.Hour
+	}
 	pods := make([]corev1.Pod, 0, len(want.Pods)+len(chosen))
 	for _, p := range chosen {
 		pods = append(pods, *p.pod)

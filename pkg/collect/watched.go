@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"net/url"
+	"regexp"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
@@ -28,6 +30,30 @@ func (c *collector) watched(ctx context.Context, ref workload.Ref) ([]selectedPo
 		c.work.Go(func() { c.revisions(ctx, ref) })
 	}
 	return all.pods, c.keepSelected(all)
+}
+
+// restartEvents reads the events that count the restarts of a workload's pods, also of those that are gone. They can only lengthen a
+// watch, and its report says when no earlier failure is known, so a failure to read them is no gap.
+func (c *collector) restartEvents(ctx context.Context, ref workload.Ref) {
+	if ref.IsPod() || ref.Kind.IsCustom() {
+		return
+	}
+	names, err := regexp.Compile("^(?:" + workload.PodNames(ref) + ")$")
+	if err != nil {
+		return
+	}
+	for _, reason := range []string{"Started", "Killing", "SandboxChanged"} {
+		c.work.Go(func() {
+			query := url.Values{"fieldSelector": {"involvedObject.kind=Pod,reason=" + reason}}
+			_ = c.client.each(ctx, "/api/v1/namespaces/"+url.PathEscape(ref.Namespace)+"/events", query, wholeObjects, func(l listed) error {
+				var e corev1.Event
+				if err := l.decode(&e); err != nil || !names.MatchString(e.InvolvedObject.Name) {
+					return err
+				}
+				return c.keep("events", l.data)
+			})
+		})
+	}
 }
 
 // podGoneError says that a pod does not exist.

@@ -18,6 +18,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/past"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/termination"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/watch"
+	"github.com/noderes/kubectl-noderes/pkg/prometheus"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
@@ -73,9 +74,10 @@ func explainPod(s *snapshot.Snapshot, pod *corev1.Pod, o Options) (report.Report
 // podQuestion asks what is wrong with a pod, for explain and for scan.
 func podQuestion(c *facts.Pod, o Options) check.Question {
 	c.Only = o.Container
+	var history *prometheus.History
 	withHistory := check.Combiner[*facts.Pod]{Combine: func(c *facts.Pod, findings []report.Finding) []report.Finding {
-		if h := o.history(c.Snap, c.Gaps); h != nil {
-			findings = past.Merge(c, findings, h)
+		if history = o.history(c.Snap, c.Gaps); history != nil {
+			findings = past.Merge(c, findings, history)
 		}
 		check.Order(findings)
 		return findings
@@ -90,7 +92,7 @@ func podQuestion(c *facts.Pod, o Options) check.Question {
 		CheckFixes: func(findings []report.Finding) {
 			checkPodFixes(c, findings)
 			settleFixes(c.Snap, findings)
-			watch.Offer(c, findings)
+			watch.Offer(c, findings, history)
 		},
 		Tiers: func(r check.Ranking) []check.Tier { return podTiers(r, coverage.Healthy(c, r.Findings)) },
 		Gaps:  c.Gaps.List,

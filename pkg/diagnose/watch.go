@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
@@ -33,6 +34,8 @@ type WatchOptions struct {
 	Of workload.Ref
 	// For is how long to watch after the rollout; 0 is as long as needed. RolloutTimeout is how long to wait for the rollout.
 	For, RolloutTimeout time.Duration
+	// RolloutLimit, if it is longer than RolloutTimeout, extends the wait for a rollout that is not stuck.
+	RolloutLimit time.Duration
 }
 
 // Watch follows a pod or a workload after a fix, one snapshot at a time.
@@ -40,7 +43,7 @@ type Watch struct{ log *watch.Log }
 
 // NewWatch returns an empty watch.
 func NewWatch(o WatchOptions) *Watch {
-	return &Watch{&watch.Log{Ref: o.Of, For: o.For, RolloutTimeout: o.RolloutTimeout}}
+	return &Watch{&watch.Log{Ref: o.Of, For: o.For, RolloutTimeout: o.RolloutTimeout, RolloutLimit: o.RolloutLimit}}
 }
 
 // Observe takes in the subject, its pods and any history of them. The error says that the subject cannot be verified.
@@ -72,12 +75,21 @@ type WatchProgress struct {
 	Sample, Explain []string
 	// Hurried: a container may finish within seconds.
 	Hurried bool
+	// Phase changes when Text shows more than the passing of time. Extension is why the watch takes longer than usual, or "".
+	Phase, Extension string
+	// Elapsed is the time since the first snapshot. The watch is done when it reaches Bound, which Plan puts into a sentence.
+	Elapsed, Bound time.Duration
+	Plan           string
+	// RunNow starts the Job that the watch of a CronJob waits for.
+	RunNow change.Steps
 }
 
 // Progress judges what was seen so far.
 func (w *Watch) Progress() WatchProgress {
 	v := w.log.Judge()
-	p := WatchProgress{Done: v.Final, RolledOut: !w.log.RolledOut.IsZero(), Text: v.Progress(), Sample: w.log.ToSample(WatchedPods), Hurried: w.log.Hurried()}
+	p := WatchProgress{Done: v.Final, RolledOut: !w.log.RolledOut.IsZero(), Sample: w.log.ToSample(WatchedPods), Hurried: w.log.Hurried()}
+	p.Text, p.Phase = v.Progress()
+	p.Extension, p.Elapsed, p.Bound, p.Plan, p.RunNow = v.Extension(), w.log.Elapsed(), w.log.Bound(), w.log.Plan(), v.RunNow()
 	for _, pod := range v.ToExplain(WatchedPods) {
 		p.Explain = append(p.Explain, pod.Name)
 	}
@@ -196,6 +208,12 @@ func watchQuestion(s *snapshot.Snapshot, c *facts.Pod, q check.Question, v *watc
 		}
 		return findings
 	})
+	if checkFixes := q.CheckFixes; c != nil {
+		q.CheckFixes = func(findings []report.Finding) {
+			checkFixes(findings)
+			v.Offer(c, findings)
+		}
+	}
 	q.Tiers = watchTiers
 	q.Describe = func(_ []report.Finding, _ int, d *check.Draft) {
 		v.Describe(d)
@@ -205,8 +223,9 @@ func watchQuestion(s *snapshot.Snapshot, c *facts.Pod, q check.Question, v *watc
 		if v.State != report.StateWorse {
 			return
 		}
-		undo := []report.Finding{{Remedies: []report.Remedy{v.Undo(s, c)}}}
+		undo := []report.Finding{{Remedies: []report.Remedy{v.Undo(c)}}}
 		settleFixes(s, undo)
+		undo[0].Remedies[0].Verify = v.Again()
 		d.Remedies, verification.Undo = undo[0].Remedies, &report.Undo{Command: undo[0].Remedies[0].Command}
 		if r := d.Remedies[0]; !r.Steps.Runnable() {
 			verification.Undo.Irreversible = r.Summary
@@ -219,7 +238,7 @@ func watchQuestion(s *snapshot.Snapshot, c *facts.Pod, q check.Question, v *watc
 func settleRemedies(c *facts.Pod, v *watch.Verdict, findings []report.Finding) []report.Remedy {
 	var cpuFixes []report.Remedy
 	for i, f := range findings {
-		if f.Reason == cputime.RequestDiffersFromUsage && v.EvenCPU(f.Subject.Container) {
+		if f.Reason == cputime.RequestDiffersFromUsage && v.SettlesCPU(f.Subject.Container) {
 			cpuFixes = append(cpuFixes, f.Remedies[0])
 		}
 		if f.Plays() == report.RoleHealthy { // they rest on one sample of one pod

@@ -133,6 +133,9 @@ func (p *page) proof(a report.Answer) {
 		lines[i], label = pad(label, labelCells, false)+line, ""
 	}
 	code, room := Escape(string(a.Code)), p.style.Width-2
+	if a.State == report.StateFixed { // its code, nothing-happened, reads as if the fix had no effect
+		code = ""
+	}
 	switch n := len(lines); {
 	case n > 0 && lipgloss.Width(lines[n-1])+gap+lipgloss.Width(code) <= room:
 		lines[n-1] = strings.TrimRight(pad(lines[n-1], room-lipgloss.Width(code), false)+code, " ")

@@ -29,10 +29,23 @@ type Verification struct {
 	RemainingSeconds int64 `json:"remainingSeconds"`
 	// FailedAfterSeconds is how long a container ran until it failed, before the fix.
 	FailedAfterSeconds *int64 `json:"failedAfterSeconds,omitempty"`
+	// Changes are the fields in which the template differs from the one that it replaced. Unchanged is true if it is one that has
+	// failed, or if no field that was read differs. Neither is set if no earlier template is known.
+	Changes   []TemplateChange `json:"changes,omitempty"`
+	Unchanged bool             `json:"unchanged,omitempty"`
 	// Containers are those of the latest revision, each over all of its pods.
 	Containers []WatchedContainer `json:"containers,omitempty"`
 	// Undo is set for the state worse.
 	Undo *Undo `json:"undo,omitempty"`
+}
+
+// TemplateChange is a changed field of a pod template.
+type TemplateChange struct {
+	Container string `json:"container,omitempty"`
+	Field     string `json:"field"`
+	// Old and New are given for requests, limits and images.
+	Old string `json:"old,omitempty"`
+	New string `json:"new,omitempty"`
 }
 
 // WatchedContainer is one container in all watched pods. What was not measured is nil.

@@ -42,6 +42,7 @@ const (
 	NoSpaceLeft            Reason = "NoSpaceLeft"
 	ChildKilled            Reason = "ChildKilled"
 	AllocationFailed       Reason = "AllocationFailed"
+	OutOfMemory            Reason = "OutOfMemory"
 )
 
 // pickedUp finds the heap size in the options that a JVM echoes.
@@ -108,4 +109,6 @@ var Signatures = []Signature{
 	{ChildKilled, "", "signal: killed", has("signal: killed", "exited on signal 9", "Signals.SIGKILL", "Killed"), `signal: killed|on signal 9\b|SIGKILL: 9|^Killed$|: line \d+: +\d+ Killed\b`},
 	{AllocationFailed, "", "Cannot allocate memory", has("std::bad_alloc", "MemoryError", "annot allocate memory", "memory allocation of", "process out of memory"),
 		`std::bad_alloc|process out of memory|\b(?:No|_Array)?MemoryError\b|annot allocate memory|allocation of (?P<bytes>\d+) bytes failed`},
+	// At the end of a line only, which excludes the kernel's "Out of memory: Killed process" that log shippers repeat.
+	{OutOfMemory, "", "out of memory", has("ut of memory"), `(?i)(?:^|: *|due to |ran )out of memory[.!"]*$`},
 }

@@ -3,13 +3,14 @@ package facts
 import (
 	"cmp"
 	"encoding/json"
+	"hash/fnv"
 	"slices"
 	"strconv"
+	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/api/equality"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 
@@ -30,22 +31,55 @@ type Rollout struct {
 	Refused, Failed string
 	// Batch work has succeeded only once it is Complete.
 	Batch, Complete bool
+	// ProgressDeadline is how long the controller waits for progress before it reports Failed, 0 if it never does.
+	ProgressDeadline time.Duration
+	// Runs are the Jobs of a CronJob, the oldest first.
+	Runs []JobRun
+}
+
+// JobRun is a Job of a CronJob.
+type JobRun struct {
+	Name string `json:"name"`
+	// Revision identifies its template.
+	Revision string `json:"revision"`
+	Active   bool   `json:"active,omitempty"`
+	Complete bool   `json:"complete,omitempty"`
+	// Failed is the reason of its Failed condition.
+	Failed string `json:"failed,omitempty"`
 }
 
 // onlyRevision is that of a kind that keeps no revisions.
 const onlyRevision = "only"
 
-// RevisionOfPod identifies the template that a pod of a workload of this kind was created from.
+// RevisionOfPod identifies the template that a pod of a workload of this kind was created from. For a CronJob, see [Rollout.Runs].
 func RevisionOfPod(kind workload.Kind, pod *corev1.Pod) string {
 	switch by := metav1.GetControllerOfNoCopy(pod); {
 	case kind.Kind == workload.StatefulSet.Kind:
 		return pod.Labels[appsv1.StatefulSetRevisionLabel]
 	case kind.Kind == workload.DaemonSet.Kind:
 		return pod.Labels["pod-template-generation"]
-	case by != nil && (kind.Kind == workload.Deployment.Kind || kind.Kind == workload.CronJob.Kind):
+	case by != nil && kind.Kind == workload.Deployment.Kind:
 		return by.Name
 	}
 	return onlyRevision
+}
+
+// LimitsPredate reports whether a pod of a bare ReplicaSet has other limits than the template, which was changed after it was created.
+func (o *Workload) LimitsPredate(pod *corev1.Pod) bool {
+	if o.Kind != workload.ReplicaSet.Kind || o.Meta.Generation < 2 {
+		return false
+	}
+	return slices.ContainsFunc(Differences(&pod.Spec, &o.Template.Spec), func(d Difference) bool { return d.Limit && d.New != "" })
+}
+
+// WasResized reports whether a pod's spec has changed since its creation. Its generation also counts ephemeral containers and its deletion,
+// and API servers before 1.33 keep none.
+func WasResized(pod *corev1.Pod) bool {
+	unchanged := int64(1 + len(pod.Spec.EphemeralContainers))
+	if pod.DeletionTimestamp != nil {
+		unchanged++
+	}
+	return pod.Generation > unchanged
 }
 
 // RolloutOfPod is the rollout of a single pod: its start, or an in-place resize.
@@ -114,14 +148,28 @@ func (o *Workload) Rollout(s *snapshot.Snapshot) Rollout {
 		set := FindNamed(s.ReplicaSets, o.Namespace, o.Name)
 		r = Rollout{Revision: onlyRevision, Wanted: ptr.Deref(set.Spec.Replicas, 1), Updated: set.Status.Replicas, Ready: set.Status.AvailableReplicas}
 		observed, pods = set.Status.ObservedGeneration, set.Status.Replicas
+		r.Updated -= min(o.outdatedPods(s), r.Updated)
 	}
 	if observed < o.Meta.Generation {
 		return Rollout{Wanted: max(r.Wanted, 1)}
 	}
 	allUpdated := r.Updated >= r.Wanted && pods <= r.Updated
 	r.Done = r.Revision != "" && allUpdated && r.Ready >= r.Wanted
-	r.Held = r.Updated < r.Wanted && o.Kind != workload.ReplicaSet.Kind && !o.ReplacesAllPods()
+	r.Held = r.Updated < r.Wanted && !o.ReplacesAllPods()
+	if o.Kind == workload.ReplicaSet.Kind {
+		r.Held = r.Updated < pods
+	}
 	return r
+}
+
+func (o *Workload) outdatedPods(s *snapshot.Snapshot) (n int32) {
+	pods, _ := s.Pods()
+	for i := range pods {
+		if pod := &pods[i]; metav1.IsControlledBy(pod, o.Meta) && Active(pod) && o.LimitsPredate(pod) {
+			n++
+		}
+	}
+	return n
 }
 
 const revisionAnnotation = "deployment.kubernetes.io/revision"
@@ -129,9 +177,10 @@ const revisionAnnotation = "deployment.kubernetes.io/revision"
 func (o *Workload) deploymentRollout(s *snapshot.Snapshot) Rollout {
 	d := o.Deployment
 	r := Rollout{Wanted: ptr.Deref(d.Spec.Replicas, 1), Updated: d.Status.UpdatedReplicas, Ready: d.Status.AvailableReplicas}
+	r.ProgressDeadline = time.Duration(ptr.Deref(d.Spec.ProgressDeadlineSeconds, 600)) * time.Second
 	// While it is paused or removes its old pods, a Deployment has no ReplicaSet with its template, and counts no updated pod.
-	if all := o.revisions(s); len(all) > 0 && r.Updated > 0 {
-		r.Revision = all[0].name
+	if all := o.Revisions(s); len(all) > 0 && r.Updated > 0 {
+		r.Revision = all[0].Name
 	}
 	for _, c := range d.Status.Conditions {
 		switch {
@@ -160,36 +209,67 @@ func jobRollout(job *batchv1.Job, revision string) Rollout {
 	return r
 }
 
-// cronJobRollout is that of its newest Job, if that has the present template.
-func (o *Workload) cronJobRollout(s *snapshot.Snapshot) Rollout {
-	var newest *batchv1.Job
-	jobs, _ := s.Jobs()
-	for i := range jobs {
-		if job := &jobs[i]; metav1.IsControlledBy(job, o.Meta) && (newest == nil || job.CreationTimestamp.After(newest.CreationTimestamp.Time)) {
-			newest = job
+// jobs are those of a CronJob, the oldest first.
+func (o *Workload) jobs(s *snapshot.Snapshot) []*batchv1.Job {
+	var out []*batchv1.Job
+	all, _ := s.Jobs()
+	for i := range all {
+		if metav1.IsControlledBy(&all[i], o.Meta) {
+			out = append(out, &all[i])
 		}
 	}
-	if newest == nil || !equality.Semantic.DeepEqual(newest.Spec.Template.Spec, o.Template.Spec) {
-		return Rollout{Batch: true, Wanted: 1}
+	slices.SortStableFunc(out, func(a, b *batchv1.Job) int { return a.CreationTimestamp.Compare(b.CreationTimestamp.Time) })
+	return out
+}
+
+// templateID identifies a template of a kind that keeps no revisions.
+func templateID(spec *corev1.PodSpec) string {
+	hash := fnv.New64a()
+	_ = json.NewEncoder(hash).Encode(spec) // API types always encode
+	return "template-" + strconv.FormatUint(hash.Sum64(), 36)
+}
+
+// cronJobRollout is that of its newest unfinished Job with the present template. A failure or completion is in Runs.
+func (o *Workload) cronJobRollout(s *snapshot.Snapshot) Rollout {
+	latest := templateID(&o.Template.Spec)
+	r := Rollout{Revision: latest, Batch: true, Wanted: 1}
+	var runs []JobRun
+	for _, job := range o.jobs(s) {
+		one := jobRollout(job, templateID(&job.Spec.Template.Spec))
+		run := JobRun{Name: job.Name, Revision: one.Revision, Active: !one.Complete && one.Failed == "", Complete: one.Complete, Failed: one.Failed}
+		if runs = append(runs, run); run.Active && run.Revision == latest {
+			r = one
+		}
 	}
-	return jobRollout(newest, newest.Name)
+	r.Runs = runs
+	return r
 }
 
 // Revision is a template that a workload has or had.
 type Revision struct {
-	Number int64
-	Spec   *corev1.PodSpec
-	name   string
+	// Number is 0 for a CronJob, which keeps templates only in its Jobs.
+	Number  int64
+	Spec    *corev1.PodSpec
+	Name    string
+	Created time.Time
 }
 
-// revisions are those that were read, the newest first.
-func (o *Workload) revisions(s *snapshot.Snapshot) []Revision {
+// Revisions are those that were read, the newest first.
+func (o *Workload) Revisions(s *snapshot.Snapshot) []Revision {
 	var all []Revision
+	if o.Kind == workload.CronJob.Kind {
+		for _, job := range slices.Backward(o.jobs(s)) {
+			if id := templateID(&job.Spec.Template.Spec); !slices.ContainsFunc(all, func(r Revision) bool { return r.Name == id }) {
+				all = append(all, Revision{Spec: &job.Spec.Template.Spec, Name: id, Created: job.CreationTimestamp.Time})
+			}
+		}
+		return all
+	}
 	if o.Deployment != nil {
 		sets, _ := s.ReplicaSets()
 		for i := range sets {
 			if number, err := strconv.ParseInt(sets[i].Annotations[revisionAnnotation], 10, 64); err == nil && metav1.IsControlledBy(&sets[i], o.Meta) {
-				all = append(all, Revision{number, &sets[i].Spec.Template.Spec, sets[i].Name})
+				all = append(all, Revision{number, &sets[i].Spec.Template.Spec, sets[i].Name, sets[i].CreationTimestamp.Time})
 			}
 		}
 	}
@@ -205,21 +285,12 @@ func (o *Workload) revisions(s *snapshot.Snapshot) []Revision {
 	if data, err := s.CustomList(workload.ControllerRevisions); err == nil && json.Unmarshal(data, &list) == nil {
 		for i := range list.Items {
 			if item := &list.Items[i]; metav1.IsControlledBy(&item.Metadata, o.Meta) {
-				all = append(all, Revision{item.Revision, &item.Data.Spec.Template.Spec, item.Metadata.Name})
+				all = append(all, Revision{item.Revision, &item.Data.Spec.Template.Spec, item.Metadata.Name, item.Metadata.CreationTimestamp.Time})
 			}
 		}
 	}
 	slices.SortStableFunc(all, func(a, b Revision) int { return cmp.Compare(b.Number, a.Number) })
 	return all
-}
-
-// Previous is the revision before the latest, nil if none was read.
-func (o *Workload) Previous(s *snapshot.Snapshot) *Revision {
-	all := o.revisions(s)
-	if len(all) < 2 || all[1].Number < 1 || len(all[1].Spec.Containers) == 0 {
-		return nil
-	}
-	return &all[1]
 }
 
 // RequestsMoreThan reports whether the workload's pods request more of anything than those of a revision did.

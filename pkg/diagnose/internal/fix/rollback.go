@@ -1,45 +1,56 @@
 package fix
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/report"
-	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// Rollback is the fix that returns a workload to its previous revision. c is a pod of the latest one, or nil. Where there is no
-// command, the summary says why.
-func Rollback(o *facts.Workload, s *snapshot.Snapshot, c *facts.Pod) report.Remedy {
-	previous := o.Previous(s)
-	if previous == nil {
-		return report.Remedy{Summary: fmt.Sprintf("No undo is known: no earlier revision of %s was found. Restore the old values from its manifest.", o.Title())}
+// Regression is a change of a workload's template that caused a failure.
+type Regression struct {
+	Workload *facts.Workload
+	// Revision is the number of the revision that worked, 0 if kubectl cannot roll back to it.
+	Revision int64
+	// Fields caused the failure. Others is true if the revisions differ in further fields, which must stay.
+	Fields []facts.Difference
+	Others bool
+}
+
+// Rollback is the fix that restores the fields of a regression. c is a pod of the latest revision, or nil.
+//
+// Resources are always restored by value: kubectl rollout undo would also revert arguments and variables that a snapshot does not show.
+func Rollback(g Regression, c *facts.Pod) report.Remedy {
+	o := g.Workload
+	r := report.Remedy{Summary: "Restore " + restoredFields(g.Fields) + "."}
+	if want, ok := oldResources(g.Fields); ok && c != nil {
+		return Change(c, want.Container, r.Summary, want.Own.Requests, want.Own.Limits)
 	}
-	restored, image := differences(previous.Spec, &o.Template.Spec)
-	r := report.Remedy{Summary: fmt.Sprintf("Roll back to revision %d", previous.Number)}
-	if len(restored) > 0 {
-		r.Summary += ", which has " + check.Join(restored[:min(len(restored), 2)])
-	}
-	r.Summary += "."
-	pod := &corev1.Pod{ObjectMeta: o.Template.ObjectMeta}
-	if where := facts.ManagerOf(o.Meta, pod).Source(o.Title()); where != "" {
+	patch, restorable := restoringPatch(o, g.Fields)
+	if where := facts.ManagerOf(o.Meta, &corev1.Pod{ObjectMeta: o.Template.ObjectMeta}).Source(o.Title()); where != "" {
 		r.Summary += " Revert the change in " + where + "."
+		r.Steps = patch.InSource()
 		return r
 	}
-	if o.Deployment != nil && o.Deployment.Spec.Paused {
-		r.Summary += " kubectl rollout undo refuses a paused Deployment, so restore those values in its template."
+	switch {
+	case g.canUndoRollout():
+		r.Summary = fmt.Sprintf("Roll back to revision %d, which restores %s.", g.Revision, restoredFields(g.Fields))
+		r.Steps = change.Rollout("undo", o.Object).Flags("--to-revision=" + strconv.FormatInt(g.Revision, 10))
+		r.Warn(report.CautionRollout, "It replaces the pods, and also reverts any change of arguments and variables, which were not read.")
+	case restorable:
+		r.Steps = patch
+		r.Warn(report.CautionRollout, "It replaces the pods.")
+	default:
+		r.Summary += " Take the values from the earlier manifest: a rollback would also revert the other changes."
 		return r
-	}
-	r.Steps = change.Rollout("undo", o.Object).Flags("--to-revision=" + strconv.FormatInt(previous.Number, 10))
-	r.Warn(report.CautionRollout, "It replaces the pods, and reverts every change of the template since that revision.")
-	if image != "" {
-		r.Warn(report.CautionOverwrite, "It also returns to image "+check.Cut(image, 120)+".")
 	}
 	if c != nil {
 		next := followUpOf(c, o)
@@ -48,27 +59,91 @@ func Rollback(o *facts.Workload, s *snapshot.Snapshot, c *facts.Pod) report.Reme
 	return r
 }
 
-// differences are the limits and requests of an old template that a new one has changed, and its first image that differs.
-func differences(old, now *corev1.PodSpec) (amounts []string, image string) {
-	for _, was := range slices.Concat(old.Containers, old.InitContainers) {
-		k := facts.ContainerIn(now, was.Name)
-		if k == nil {
-			continue
-		}
-		if image == "" && k.Image != was.Image {
-			image = was.Image
-		}
-		add := func(field string, old, now corev1.ResourceList) {
-			for _, name := range []corev1.ResourceName{corev1.ResourceMemory, corev1.ResourceCPU} {
-				if q, set := old[name]; set && !q.Equal(now[name]) {
-					amounts = append(amounts, fmt.Sprintf("%s.%s: %s", field, name, &q))
-				} else if _, added := now[name]; added && !set {
-					amounts = append(amounts, fmt.Sprintf("no %s.%s", field, name))
-				}
-			}
-		}
-		add("limits", was.Resources.Limits, k.Resources.Limits)
-		add("requests", was.Resources.Requests, k.Resources.Requests)
+func (g Regression) canUndoRollout() bool {
+	if g.Revision == 0 || g.Others {
+		return false
 	}
-	return amounts, image
+	paused := g.Workload.Deployment != nil && g.Workload.Deployment.Spec.Paused // kubectl rejects the undo
+	return !paused && slices.ContainsFunc(g.Fields, func(d facts.Difference) bool { return d.Kind != facts.OfResources })
+}
+
+func restoredFields(fields []facts.Difference) string {
+	const maxNamed = 3
+	var names []string
+	for _, d := range fields[:min(len(fields), maxNamed)] {
+		if d.Kind > facts.OfImage {
+			names = append(names, check.Cut(d.Field, 60))
+		} else {
+			names = append(names, d.Field+": "+cmp.Or(check.Cut(d.Old, 120), "none"))
+		}
+	}
+	if more := len(fields) - maxNamed; more > 0 {
+		names = append(names, check.Plural(more, "more field"))
+	}
+	return check.Join(names)
+}
+
+// oldResources returns the old values if all fields are requests and limits of one container, and all were set.
+func oldResources(fields []facts.Difference) (change.Resources, bool) {
+	want := change.Resources{Container: fields[0].Container, Init: fields[0].Init}
+	for _, d := range fields {
+		q, err := resource.ParseQuantity(d.Old)
+		if err != nil || d.Kind != facts.OfResources || d.Container != want.Container {
+			return want, false
+		}
+		list := &want.Own.Requests
+		if d.Limit {
+			list = &want.Own.Limits
+		}
+		*list = facts.Merged(*list, corev1.ResourceList{d.Resource: q})
+	}
+	return want, true
+}
+
+// restoringPatch sets resources and images to their old values. It is false if another field has to be restored too.
+func restoringPatch(o *facts.Workload, fields []facts.Difference) (change.Steps, bool) {
+	if want, ok := oldResources(fields); ok {
+		return change.SetResources(o.Object, want), true
+	}
+	spec, containers := map[string][]any{}, map[string]map[string]any{}
+	for _, d := range fields {
+		if d.Kind > facts.OfImage {
+			return nil, false
+		}
+		k := containers[d.Container]
+		if k == nil {
+			list := "containers"
+			if d.Init {
+				list = "initContainers"
+			}
+			k = map[string]any{"name": d.Container}
+			containers[d.Container], spec[list] = k, append(spec[list], k)
+		}
+		restoreField(k, d)
+	}
+	return change.StrategicPatch(o.Object, change.InTemplate(o.Object, change.Field(spec, "spec"))), true
+}
+
+func restoreField(container map[string]any, d facts.Difference) {
+	if d.Kind == facts.OfImage {
+		container["image"] = d.Old
+		return
+	}
+	child := func(parent map[string]any, name string) map[string]any {
+		m, exists := parent[name].(map[string]any)
+		if !exists {
+			m = map[string]any{}
+			parent[name] = m
+		}
+		return m
+	}
+	list := "requests"
+	if d.Limit {
+		list = "limits"
+	}
+	var old any // null removes it
+	if d.Old != "" {
+		old = d.Old
+	}
+	child(child(container, "resources"), list)[string(d.Resource)] = old
 }

@@ -3,10 +3,6 @@ package watch
 import (
 	"slices"
 	"time"
-
-	corev1 "k8s.io/api/core/v1"
-
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
 )
 
 // baseline is how the subject did before the fix, as far as that is known.
@@ -14,8 +10,10 @@ type baseline struct {
 	// failure is the earlier failure that took longest, nil if none was seen. replaced: it happened under another spec.
 	failure  *End
 	replaced bool
-	// old are the pods of earlier revisions.
-	old []*Pod
+	// sameTemplate: the latest template has failed before the watch.
+	sameTemplate bool
+	// old are the pods of earlier revisions, and previous those of them that the latest revision replaced.
+	old, previous []*Pod
 }
 
 func (l *Log) baseline() baseline {
@@ -29,16 +27,29 @@ func (l *Log) baseline() baseline {
 		for i := range p.Ends {
 			take(&p.Ends[i], true)
 		}
+		if p.WasLive && (l.Previous == nil || p.template() == l.Previous.Name) {
+			b.previous = append(b.previous, p)
+		}
 	}
 	for _, p := range l.pods(true) {
 		for i := range p.Ends {
-			if p.Ends[i].Earlier {
-				take(&p.Ends[i], p.Resized)
+			if e := &p.Ends[i]; e.Earlier {
+				take(e, p.Resized)
+				b.sameTemplate = b.sameTemplate || (e.Container != "" && !p.Resized)
 			}
 		}
 	}
-	if b.failure == nil && l.StoredFailure != nil {
+	if l.StoredFailure != nil {
 		take(l.StoredFailure, false)
+	}
+	for _, job := range l.Jobs {
+		if job.Failed == "" || (!job.Earlier && job.Revision == l.Rollout.Revision) {
+			continue
+		}
+		b.sameTemplate = b.sameTemplate || job.Earlier
+		if b.failure == nil { // its pods are gone
+			b.failure = &End{Reason: job.Failed}
+		}
 	}
 	return b
 }
@@ -55,47 +66,18 @@ func (b baseline) killed(container string) bool {
 	return b.failure != nil && b.failure.OOM() && b.failure.Container == container
 }
 
-// ran reports whether an old pod got as far as starting its containers.
-func (b baseline) ran() bool { return slices.ContainsFunc(b.old, func(p *Pod) bool { return p.Ran }) }
-
-// healthy reports whether there were old pods, and all were Ready without a failure.
+// healthy reports whether pods of the previous revision were seen, and all were Ready without a failure.
 func (b baseline) healthy() bool {
-	return len(b.old) > 0 && !slices.ContainsFunc(b.old, func(p *Pod) bool { return !p.Ready || len(p.Ends) > 0 })
+	return len(b.previous) > 0 && !slices.ContainsFunc(b.previous, func(p *Pod) bool { return !p.Ready || p.hasFailed() })
 }
 
-// limits are the limit of a container before the latest revision and in it. 0 is none.
-type limits struct {
-	before, now uint64
-	known       bool
+// stillHealthy reports whether such pods keep running beside the new ones, which excludes a cause that affects both.
+func (b baseline) stillHealthy() bool {
+	return b.healthy() && slices.ContainsFunc(b.previous, func(p *Pod) bool { return p.Live })
 }
 
-func (c limits) raised() bool  { return c.known && isLower(c.before, c.now) }
-func (c limits) lowered() bool { return c.known && isLower(c.now, c.before) }
-
-// isLower compares two limits, of which 0 is unlimited.
-func isLower(a, b uint64) bool { return a > 0 && (b == 0 || a < b) }
-
-// limitsOf compares two templates, or without an earlier one an old pod with a new one.
-func (l *Log) limitsOf(k *Container) (memory, cpu limits) {
-	if l.Previous != nil {
-		was, wasThere := limitsIn(l.Previous.Spec, k.Name)
-		now, isThere := limitsIn(&l.Workload.Template.Spec, k.Name)
-		milli := func(list corev1.ResourceList) uint64 { return uint64(max(list.Cpu().MilliValue(), 0)) }
-		return limits{memsize.Bytes(was), memsize.Bytes(now), wasThere && isThere}, limits{milli(was), milli(now), wasThere && isThere}
-	}
-	for _, p := range slices.Backward(l.pods(false)) {
-		if was := p.Container(k.Name); was != nil {
-			return limits{was.MemoryLimit, k.MemoryLimit, true}, limits{uint64(max(was.MilliCPU, 0)), uint64(max(k.MilliCPU, 0)), true}
-		}
-	}
-	return memory, cpu
-}
-
-func limitsIn(spec *corev1.PodSpec, name string) (corev1.ResourceList, bool) {
-	for _, k := range slices.Concat(spec.InitContainers, spec.Containers) {
-		if k.Name == name {
-			return k.Resources.Limits, true
-		}
-	}
-	return nil, false
+// neededAfter is how long to watch for a failure that took so long: twice that. Beyond a day, which covers a daily peak, a quarter more
+// is enough.
+func neededAfter(lasted time.Duration) time.Duration {
+	return min(2*lasted, max(day, lasted+lasted/4))
 }

@@ -5,12 +5,11 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -20,14 +19,27 @@ func (v *Verdict) headline() string {
 	r, g := v.log.Rollout, v.growth
 	switch v.Reason {
 	case Completed:
-		return "completed without a failure"
-	case NoFailure:
-		if v.confidence() == report.Possible {
-			return "no restart in " + v.covered()
+		if v.neededRuns > 1 {
+			return fmt.Sprintf("%d Jobs in a row completed without a failure", v.completedRuns)
 		}
-		return "no restart, memory growth or throttling in " + v.covered()
+		return "completed without a failure"
+	case TooFewRuns:
+		return v.runsText() + " in a row, too few after the earlier failures"
+	case Interrupted:
+		return "no failure in " + v.covered() + ", but interrupted before the logs and the node were read"
+	case OutOfMemoryLogged:
+		return "logged that it ran out of memory, and kept running"
+	case NoFailure:
+		text := "no restart, memory growth or throttling"
+		if v.confidence() == report.Possible {
+			text = "no restart"
+		}
+		if v.before.failure == nil { // the title has the time
+			return text
+		}
+		return text + " in " + v.covered()
 	case TooShort:
-		return "no failure in " + v.covered() + ", which is too short to tell"
+		return "no failure in " + v.covered() + ", which is too short for an answer"
 	case StillGrowing:
 		return fmt.Sprintf("memory of container %s still grows %s", v.Container.Name, perMinute(g))
 	case NotMeasured:
@@ -37,6 +49,9 @@ func (v *Verdict) headline() string {
 	case NotRunYet:
 		return "no Job has run with the present template"
 	case RolloutIncomplete:
+		if !v.log.RolledOut.IsZero() && !r.Batch {
+			return "a pod was lost after the rollout: " + v.progress()
+		}
 		return "the rollout is not complete: " + v.progress()
 	case RolloutStuck:
 		waiting := cmp.Or(v.Pod, &Pod{}).Waiting
@@ -58,7 +73,7 @@ func (v *Verdict) headline() string {
 	if e := v.end; e != nil && e.Container != "" {
 		return fmt.Sprintf("terminated with %s, exit code %d, after %s", cmp.Or(e.Reason, "no reason"), e.ExitCode, check.Lasted(e.Lasted()))
 	}
-	return "failed with " + cmp.Or(cmp.Or(v.end, &End{}).Reason, r.Failed)
+	return "failed with " + cmp.Or(cmp.Or(v.end, &End{}).Reason, v.jobFailure())
 }
 
 func perMinute(g Growth) string { return memsize.Text(uint64(g.PerSecond*60)) + " a minute" }
@@ -72,41 +87,12 @@ func (v *Verdict) unmeasured() string {
 	return "usage"
 }
 
-func (v *Verdict) progress() string {
-	r := v.log.Rollout
-	switch {
-	case r.Batch:
-		return "no pod is running yet"
-	case v.log.Ref.IsPod() && r.Updated == 0:
-		return "the resize is pending"
-	}
-	return fmt.Sprintf("%d of %s updated, %d ready", r.Updated, check.Plural(int64(r.Wanted), "pod"), r.Ready)
-}
-
-// Progress is a line for someone who waits.
-func (v *Verdict) Progress() string {
-	switch v.Reason {
-	case RolloutIncomplete:
-		return "waiting for the rollout: " + v.progress()
-	case NotRunYet:
-		return "waiting for the next Job"
-	case StillRunning:
-		return "waiting for completion: running for " + Duration(v.Watched)
-	case StillGrowing:
-		return fmt.Sprintf("watched %s: %s", Duration(v.Watched), v.headline())
-	}
-	return fmt.Sprintf("watched %s of %s: no failure", Duration(v.Watched+v.Stored), Duration(v.Needed))
-}
-
-// Duration is as a flag takes it: "45s", "2m" or "1h30m".
-func Duration(d time.Duration) string {
-	return strings.NewReplacer("h0m0s", "h", "m0s", "m").Replace(d.Round(time.Second).String())
-}
-
 // confidence is that of the state fixed. Only completion proves it: a service may not have seen its highest load.
 func (v *Verdict) confidence() report.Confidence {
 	runs := v.runs()
 	switch {
+	case v.Reason == Completed && v.neededRuns > 1: // the failure was intermittent
+		return report.Likely
 	case v.Reason == Completed:
 		return report.Proven
 	case slices.ContainsFunc(runs, func(r run) bool {
@@ -124,42 +110,27 @@ func (v *Verdict) confidence() report.Confidence {
 func (v *Verdict) next() report.Remedy {
 	l := v.log
 	switch v.Reason {
-	case NotRunYet:
-		return report.Remedy{Summary: "Verify again after the next Job has started, or wait for it with --for.", Steps: Command(l.Ref, 0)}
+	case NotRunYet, TooFewRuns:
+		return v.nextRun()
+	case Interrupted:
+		return report.Remedy{Summary: "Verify again, and let it finish. Out-of-memory lines in the logs are read last.", Steps: v.command(0)}
 	case NotMeasured:
 		return report.Remedy{Summary: "Verify again with permission to get nodes/proxy or to create pods/exec (--access=exec), or with history from Prometheus (--since)."}
 	case RolloutIncomplete:
-		r := report.Remedy{Summary: "Verify again when the rollout is complete.", Steps: Command(l.Ref, l.For)}
+		r := report.Remedy{Summary: "Verify again when the rollout is complete.", Steps: v.command(0)}
 		if l.Rollout.Held {
 			r.Summary = "Finish the rollout, which is paused, suspended, partitioned or waits for pods to be deleted. Then verify again."
 		}
 		return r
 	case StillRunning:
-		return report.Remedy{Summary: "Verify again: only completion shows that it works.", Steps: Command(l.Ref, 0)}
+		return report.Remedy{Summary: "Verify again: only completion shows that it works.", Steps: v.command(2 * v.Watched)}
 	}
 	total := v.Watched + v.Stored + v.Remaining
-	r := report.Remedy{Summary: fmt.Sprintf("Watch for %s in all: %s is still needed.", Duration(roundUp(total)), Duration(v.Remaining)), Steps: Command(l.Ref, total)}
+	r := report.Remedy{Summary: fmt.Sprintf("Watch for %s in all: %s is still needed.", Duration(roundUp(max(total, minPrinted))), Duration(v.Remaining)), Steps: v.command(total)}
 	if total > Longest {
 		r.Summary += " Or come back then with --since, so that history from Prometheus stands in."
 	}
 	return r
-}
-
-// Command verifies a subject. It names a duration only if the default would be too short.
-func Command(ref workload.Ref, d time.Duration) change.Steps {
-	steps := change.Plugin("verify", ref.Argument(), "-n", ref.Namespace)
-	if d > Usual {
-		return steps.Flags("--for", Duration(roundUp(d)))
-	}
-	return steps
-}
-
-func roundUp(d time.Duration) time.Duration {
-	unit := time.Minute
-	if d > 2*time.Hour {
-		unit = time.Hour
-	}
-	return (d + unit - 1).Truncate(unit)
 }
 
 func (v *Verdict) evidence() []report.Evidence {
@@ -167,7 +138,7 @@ func (v *Verdict) evidence() []report.Evidence {
 	source := "api:" + cmp.Or(l.Ref.Kind.Resource, l.Ref.Kind.Kind) + "/" + l.Ref.Namespace + "/" + l.Ref.Name
 	because := []report.Evidence{{Source: source, Field: "status", Value: v.progress(), At: metav1.NewTime(l.Now)}}
 	if l.Rollout.Batch {
-		because[0].Value = fmt.Sprintf("complete: %t", l.Rollout.Complete)
+		because[0].Value = fmt.Sprintf("complete: %t", v.Reason == Completed)
 	}
 	for _, k := range v.Containers() {
 		if k.PeakBytes != nil {
@@ -175,26 +146,30 @@ func (v *Verdict) evidence() []report.Evidence {
 				Means: fmt.Sprintf("bytes, in %s from source %s", check.Plural(k.Samples, "sample"), cmp.Or(k.Source, "history"))})
 		}
 	}
-	return because
+	return append(slices.Clone(v.logged), because...)
 }
 
 // Describe turns the draft of the leading finding into the answer of the watch.
 func (v *Verdict) Describe(d *check.Draft) {
 	d.Restate(v.State)
-	d.Reason, d.Title = v.Reason, check.Sentence(strings.ReplaceAll(v.State, "-", " "))
+	d.Reason, d.Title = v.Reason, v.title()
 	all := v.Containers()
-	switch {
-	case v.worse != "":
-		d.ShowFirst(report.Figure{Name: "before", Text: v.worse})
-	case v.State == report.StateFixed, v.State == report.StateTooEarly:
-		throttled := v.throttledFigure(all)
-		d.Figures = slices.Concat(throttled, usageFigures(all, 2-len(throttled)), v.timeFigure())
+	if v.failed() {
+		for _, f := range v.changeFigure() {
+			d.ShowFirst(f)
+		}
+	} else {
+		first, last := slices.Concat(v.changeFigure(), v.throttledFigure(all)), v.timeFigure()
+		d.Figures = slices.Concat(first, v.usageFigures(all, report.MaxFigures-len(first)-len(last)), last)
 	}
 	if i := slices.IndexFunc(all, func(k report.WatchedContainer) bool { return k.Samples > 0 }); i >= 0 && Owns(d.Finding) {
 		from := map[Source]string{FromCgroup: "cgroup files", FromKubelet: "kubelet counters", FromMetrics: "the Metrics API"}[Source(all[i].Source)]
 		d.Proof = fmt.Sprintf("pod status, %s of %s", check.Plural(all[i].Samples, "sample"), from)
 	} else if Owns(d.Finding) {
 		d.Proof = "pod status"
+	}
+	if len(v.logged) > 0 && Owns(d.Finding) {
+		d.Proof = "container log"
 	}
 	if v.Stored > 0 && Owns(d.Finding) {
 		d.Proof += ", Prometheus"
@@ -215,29 +190,53 @@ func (v *Verdict) throttledFigure(all []report.WatchedContainer) []report.Figure
 	return []report.Figure{{Name: "throttled", Share: highest, Text: "in " + check.Percent(*highest) + " of CFS periods"}}
 }
 
-// usageFigures show that many containers, those that use most memory.
-func usageFigures(all []report.WatchedContainer, containers int) []report.Figure {
+// title is "Fixed" only if a failure is known that the watch has outlasted.
+func (v *Verdict) title() string {
+	switch {
+	case v.State != report.StateFixed, v.before.failure != nil:
+		return check.Sentence(strings.ReplaceAll(v.State, "-", " "))
+	case v.Reason == Completed:
+		return "Completed"
+	}
+	return "No failure in " + v.covered()
+}
+
+// usageFigures fill that many rows: the memory of the changed containers or else the largest, and then their CPU usage.
+func (v *Verdict) usageFigures(all []report.WatchedContainer, rows int) []report.Figure {
+	const maxContainers = 2
+	unchanged := func(k report.WatchedContainer) int {
+		if slices.ContainsFunc(v.changes, func(d facts.Difference) bool { return d.Container == k.Name }) {
+			return 0
+		}
+		return 1
+	}
 	measured := slices.DeleteFunc(slices.Clone(all), func(k report.WatchedContainer) bool { return k.PeakBytes == nil })
-	slices.SortStableFunc(measured, func(a, b report.WatchedContainer) int { return cmp.Compare(*b.PeakBytes, *a.PeakBytes) })
+	slices.SortStableFunc(measured, func(a, b report.WatchedContainer) int {
+		return cmp.Or(unchanged(a)-unchanged(b), cmp.Compare(*b.PeakBytes, *a.PeakBytes))
+	})
 	var figures []report.Figure
 	var cpu []string
-	for _, k := range measured[:min(len(measured), containers)] {
-		f, whose := report.Figure{Name: "peak", Text: memsize.Text(*k.PeakBytes) + ", no limit"}, ""
+	for _, k := range measured[:min(len(measured), maxContainers)] {
+		f, suffix := report.Figure{Name: "peak", Text: memsize.Text(*k.PeakBytes) + ", no limit"}, ""
 		if len(all) > 1 {
-			whose = " in " + k.Name
+			suffix = " in " + k.Name
 		}
 		if k.LimitBytes > 0 {
 			f.Share, f.Text = new(min(float64(*k.PeakBytes)/float64(k.LimitBytes), 1)), memsize.Text(*k.PeakBytes)+" of limits.memory: "+memsize.Quantity(k.LimitBytes).String()
 		}
-		f.Text += whose
+		f.Text += suffix
 		if figures = append(figures, f); k.PeakCPU != nil {
-			cpu = append(cpu, check.Cores(*k.PeakCPU)+whose)
+			cpu = append(cpu, check.Cores(*k.PeakCPU)+suffix)
 		}
 	}
 	if len(cpu) > 0 {
-		figures = append(figures, report.Figure{Name: "cpu", Text: "at most " + check.Join(cpu) + " between two samples"})
+		at := len(figures)
+		if v.RaisedCPU() {
+			at = 0
+		}
+		figures = slices.Insert(figures, at, report.Figure{Name: "cpu", Text: "at most " + check.Join(cpu) + " between two samples"})
 	}
-	return figures
+	return figures[:min(len(figures), rows)]
 }
 
 func (v *Verdict) timeFigure() []report.Figure {
@@ -253,8 +252,8 @@ func (v *Verdict) timeFigure() []report.Figure {
 	}
 	if v.before.lasted() > 0 {
 		text += "; it used to fail after " + check.Lasted(v.before.lasted())
-	} else if !v.RaisedCPU() { // throttling shows at once
-		text += "; how long a failure used to take is not known"
+	} else if v.before.failure == nil {
+		text += "; no earlier failure is known. If there was one, watch twice as long as it took, with --for"
 	}
 	return []report.Figure{{Name: "watched", Text: text}}
 }

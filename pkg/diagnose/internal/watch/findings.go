@@ -11,11 +11,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/profile"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/cpulimit"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
 	"github.com/noderes/kubectl-noderes/pkg/report"
-	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
 // Excuse downgrades the findings about failures from before the watch, which the watch has since tested.
@@ -55,7 +53,7 @@ func (v *Verdict) ToExplain(limit int) []*Pod {
 	var pods []*Pod
 	for _, p := range v.log.pods(true) {
 		selected := p.Live && (p.sampled() || len(pods) < limit)
-		if selected || v.log.Rollout.Complete {
+		if selected || (v.Reason == Completed && !p.hasFailed()) {
 			pods = append(pods, p)
 		}
 	}
@@ -82,15 +80,21 @@ func (v *Verdict) ToExplain(limit int) []*Pod {
 // Weigh lets a problem that the rules found overrule the samples, and reports whether it did. A pod that is still starting is left alone.
 func (v *Verdict) Weigh(c *facts.Pod, findings []report.Finding) bool {
 	p := v.log.entry(c)
+	if v.failed() {
+		if p == v.Pod {
+			v.explainFailure(c, findings)
+		}
+		return false
+	}
 	i := slices.IndexFunc(findings, IsProblem)
 	startedLate := p.Created.After(v.log.RolledOut) && !p.Ready
 	starting := p.Revision == v.log.Rollout.Revision && (v.log.RolledOut.IsZero() || startedLate)
-	leftOver := !p.Live && !v.log.Rollout.Complete
+	leftOver := !p.Live && v.Reason != Completed
 	if starting || leftOver {
 		return false
 	}
-	if i < 0 || v.failed() {
-		return false
+	if i < 0 {
+		return p.Revision == v.log.Rollout.Revision && v.weighLogs(c, p)
 	}
 	f, reason := findings[i], FindingRemains
 	switch {
@@ -107,6 +111,9 @@ func (v *Verdict) Weigh(c *facts.Pod, findings []report.Finding) bool {
 	}
 	v.growth, v.load = Growth{}, load{}
 	v.fail(reason, p, k)
+	if reason == FindingRemains && p.Revision == v.log.Rollout.Revision {
+		v.weighLogs(c, p) // it links the finding to a lowered memory limit
+	}
 	return true
 }
 
@@ -163,7 +170,7 @@ func (v *Verdict) finding(code report.Code, confidence report.Confidence) report
 // unexplained is a failure that the rules no longer see, as that of a pod which is gone.
 func (v *Verdict) unexplained(c *facts.Pod) report.Finding {
 	codes := map[report.Reason]report.Code{OOMKilled: report.OOMCauseUnproven, ProcessOOMKilled: report.OOMVictimChild, Thrashing: report.MemoryReclaimThrash,
-		NotReady: report.ProbeFailing, RolloutStuck: report.PodNotCreated, Throttled: report.CPUQuotaThrottled}
+		NotReady: report.ProbeFailing, RolloutStuck: report.PodNotCreated, Throttled: report.CPUQuotaThrottled, OutOfMemoryLogged: report.ProgramLackedMemory}
 	code := cmp.Or(codes[v.Reason], report.ContainerRestarted)
 	if v.Reason == RolloutStuck && v.Pod != nil {
 		code = report.ContainerNotCreated
@@ -177,6 +184,11 @@ func (v *Verdict) unexplained(c *facts.Pod) report.Finding {
 		look = v.log.Workload.Object
 	}
 	f.Remedies = []report.Remedy{{Summary: "Check its events for the cause.", Steps: change.Describe(look)}}
+	if v.Reason == OutOfMemoryLogged {
+		f.Figures = []report.Figure{report.FigureMessage.Row(v.logged[0].Value)}
+		f.Remedies = []report.Remedy{{Summary: "Raise the program's own memory cap together with limits.memory, or reduce what it has to hold. The log shows which requests failed.",
+			Steps: change.Inspect(v.log.Ref.Namespace, "logs", v.Pod.Name, "-c", v.Container.Name, "--tail=50")}}
+	}
 	if aboutMemory := v.Reason == OOMKilled || v.Reason == ProcessOOMKilled || v.Reason == Thrashing; aboutMemory && c != nil && v.Container != nil {
 		if more, ok := memsize.Raise(c, profile.Named(c, v.Container.Name).Container, false, memsize.Need{}); ok {
 			f.Remedies = []report.Remedy{more}
@@ -208,12 +220,4 @@ func (v *Verdict) addLeak(c *facts.Pod, findings []report.Finding) []report.Find
 		Effect: "If the program is still loading a data set of a fixed size, the limit has to hold that instead."})
 	f.Explains = slices.DeleteFunc(f.Explains, func(code report.Code) bool { return code == f.Code })
 	return append(slices.DeleteFunc(findings, func(other report.Finding) bool { return other.Code == f.Code && other.Subject == f.Subject }), f)
-}
-
-// Undo is the fix for the state worse. c is the pod that decides, or nil.
-func (v *Verdict) Undo(s *snapshot.Snapshot, c *facts.Pod) report.Remedy {
-	if o := v.log.Workload; o != nil {
-		return fix.Rollback(o, s, c)
-	}
-	return report.Remedy{Summary: "No undo is known: a pod keeps no earlier revision. Restore the old values from its manifest."}
 }

@@ -29,7 +29,7 @@ func (s *Stored) span() time.Duration {
 	return s.Memory[len(s.Memory)-1].At.Sub(s.Memory[0].At)
 }
 
-// AddHistory records the present runs of the pods that exist, and the last OOM kill of those that are gone.
+// AddHistory records the OOM kills of pods that are gone. History that was asked for also counts as watched time of the pods that exist.
 func (l *Log) AddHistory(h *prometheus.History) {
 	if h == nil || h.Partial || l.closed {
 		return
@@ -43,11 +43,14 @@ func (l *Log) AddHistory(h *prometheus.History) {
 			until := l.Now
 			if i >= 0 {
 				until = l.Pods[i].Created // a StatefulSet reuses names
-				if k := l.Pods[i].Container(container); k != nil && l.Pods[i].Live && !k.Init {
+				k := l.Pods[i].Container(container)
+				if running := k != nil && l.Pods[i].Live && !k.Init; running && !h.Unasked {
 					k.addHistory(h, name, l.Now, l.Pods[i].Resized)
 				}
 			}
-			l.addStoredFailure(h, name, container, until)
+			for _, kill := range storedKills(h, name, container, until) {
+				l.rememberFailure(kill)
+			}
 		}
 	}
 }
@@ -59,20 +62,23 @@ func livesOf(h *prometheus.History, pod types.NamespacedName, container string) 
 	return h.Lives(prometheus.WorkingSet, pod, container)
 }
 
-func (l *Log) addStoredFailure(h *prometheus.History, pod types.NamespacedName, container string, until time.Time) {
+// storedKills are the OOM kills of a container up to a moment, each with the start of its run.
+func storedKills(h *prometheus.History, pod types.NamespacedName, container string, until time.Time) []End {
+	var out []End
 	lives := livesOf(h, pod, container)
 	for _, end := range h.Ends(pod, container) {
-		superseded := l.StoredFailure != nil && !end.At.After(l.StoredFailure.At)
-		if !end.Killed() || end.At.After(until) || superseded {
+		if !end.Killed() || end.At.After(until) {
 			continue
 		}
-		l.StoredFailure = &End{Container: container, Reason: facts.ReasonOOMKilled, At: end.At.UTC(), Earlier: true}
+		kill := End{Container: container, Reason: facts.ReasonOOMKilled, At: end.At.UTC(), Earlier: true}
 		for _, life := range lives {
 			if began := life.Points[0].At(); began.Before(end.After) {
-				l.StoredFailure.Started = began.UTC()
+				kill.Started = began.UTC()
 			}
 		}
+		out = append(out, kill)
 	}
+	return out
 }
 
 func (c *Container) addHistory(h *prometheus.History, pod types.NamespacedName, now time.Time, resized bool) {

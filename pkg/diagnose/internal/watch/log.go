@@ -11,6 +11,7 @@ import (
 	"slices"
 	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 
@@ -27,6 +28,8 @@ type Log struct {
 	// For is how long to watch after the rollout, 0 for as long as needed. RolloutTimeout is how long to wait for that.
 	For            time.Duration `json:"forNanos,omitempty"`
 	RolloutTimeout time.Duration `json:"rolloutTimeoutNanos"`
+	// RolloutLimit extends that wait for a rollout that is not stuck.
+	RolloutLimit time.Duration `json:"rolloutLimitNanos,omitempty"`
 
 	Started time.Time `json:"started"`
 	Now     time.Time `json:"now"`
@@ -35,7 +38,12 @@ type Log struct {
 	Revision    string    `json:"revision,omitempty"`
 	Interrupted bool      `json:"interrupted,omitempty"`
 	Pods        []Pod     `json:"pods"`
-	// StoredFailure is the last OOM kill that the history has of pods that are gone.
+	// RolloutStarted is when the wait for the latest rollout began, and Progressed when its Progress last grew.
+	RolloutStarted time.Time `json:"rolloutStarted,omitzero"`
+	Progressed     time.Time `json:"progressed,omitzero"`
+	Progress       int       `json:"progress,omitempty"`
+	Jobs           []Job     `json:"jobs,omitempty"`
+	// StoredFailure is the slowest failure that history or events record of pods that are gone.
 	StoredFailure *End `json:"storedFailure,omitempty"`
 
 	// The rest follows from the latest snapshot.
@@ -43,6 +51,8 @@ type Log struct {
 	Rollout  facts.Rollout   `json:"-"`
 	Workload *facts.Workload `json:"-"` // nil for a pod
 	Previous *facts.Revision `json:"-"`
+	// changed is when the latest revision was created, if that is known.
+	changed time.Time
 	// closed: the watch is over, so a further snapshot adds failures and peaks, but no time.
 	closed bool
 	// resizing: the latest snapshot or the one before it shows a resize that has not reached the containers.
@@ -55,8 +65,16 @@ type Pod struct {
 	UID      types.UID `json:"uid"`
 	Revision string    `json:"revision"`
 	Created  time.Time `json:"created"`
+	// Template names the object of that revision, if Revision does not. Job is the run of a CronJob that the pod belongs to.
+	Template string `json:"template,omitempty"`
+	Job      string `json:"job,omitempty"`
 	// Resized: its spec may have changed in place, so an earlier failure says nothing about the present limits.
 	Resized bool `json:"resized,omitempty"`
+	// BeforeResize has the limits that a resize was seen to replace.
+	BeforeResize []Container `json:"beforeResize,omitempty"`
+	// WasLive and WasReady hold for any reading.
+	WasLive  bool `json:"wasLive,omitempty"`
+	WasReady bool `json:"wasReady,omitempty"`
 	// Live: it is neither deleted nor over.
 	Live      bool `json:"live,omitempty"`
 	Scheduled bool `json:"scheduled,omitempty"`
@@ -64,7 +82,7 @@ type Pod struct {
 	Ready     bool `json:"ready,omitempty"`
 	// LostReadiness: it was Ready after the rollout, and then was not.
 	LostReadiness bool `json:"lostReadiness,omitempty"`
-	// Waiting is why it does not start, as its status has it. Initializing: an init container runs.
+	// Waiting is why it does not start, as its status has it. Initializing: an init container runs, or a startup probe has not passed yet.
 	Waiting      string `json:"waiting,omitempty"`
 	Initializing bool   `json:"initializing,omitempty"`
 	// Peak is memory.peak of the pod's cgroup, which outlives its containers.
@@ -135,7 +153,7 @@ func Read(s *snapshot.Snapshot, ref workload.Ref) (*Log, error) {
 		switch err := cmp.Or(err, records.Decode(l)); {
 		case errors.Is(err, io.EOF) && !first:
 			return found, nil
-		case err != nil || len(l.Pods) > maxPods:
+		case err != nil || max(len(l.Pods), len(l.Jobs)) > maxPods:
 			return nil, fmt.Errorf("%s is not the record of a watch", workload.WatchFile)
 		case l.Subject == ref.String():
 			found = l
@@ -150,7 +168,7 @@ const maxPods = 2000
 func (l *Log) Observe(s *snapshot.Snapshot, o *facts.Workload, pods []corev1.Pod) error {
 	var uid types.UID
 	if l.Workload = o; o != nil {
-		uid, l.Rollout, l.Previous = o.Meta.UID, o.Rollout(s), o.Previous(s)
+		uid, l.Rollout = o.Meta.UID, o.Rollout(s)
 	} else if l.Ref.Kind.IsCustom() {
 		if err := l.observeCustom(pods); err != nil {
 			return err
@@ -161,7 +179,8 @@ func (l *Log) Observe(s *snapshot.Snapshot, o *facts.Workload, pods []corev1.Pod
 		l.resizing = before.Updated < before.Wanted || l.Rollout.Updated == 0
 	}
 	now := s.Manifest().CapturedAt
-	if l.Subject == "" {
+	first := l.Subject == ""
+	if first {
 		l.Subject, l.UID, l.Started = l.Ref.String(), uid, now
 	}
 	switch {
@@ -173,26 +192,45 @@ func (l *Log) Observe(s *snapshot.Snapshot, o *facts.Workload, pods []corev1.Pod
 	if !l.closed {
 		l.Now = now
 	}
-	if revision := l.Rollout.Revision; revision != "" && revision != l.Revision {
-		l.Revision, l.RolledOut = revision, time.Time{}
+	newRevision := l.Rollout.Revision != "" && l.Rollout.Revision != l.Revision
+	newResize := l.Ref.IsPod() && l.Rollout.Updated == 0 && !l.RolledOut.IsZero()
+	if newRevision || newResize {
+		l.Revision, l.RolledOut = l.Rollout.Revision, time.Time{}
 	}
-	wasReady := map[types.UID]bool{}
-	for i := range l.Pods {
-		wasReady[l.Pods[i].UID], l.Pods[i].Live = l.Pods[i].Ready, false
+	l.observeJobs(l.Rollout.Runs, first)
+	l.observePods(pods)
+	if (newRevision || newResize) && !first {
+		l.beginRollout()
 	}
-	for i := range pods {
-		if p := l.pod(&pods[i]); p != nil {
-			l.update(p, &pods[i])
-			becameUnready := wasReady[p.UID] && p.Live && !p.Ready
-			if becameUnready && !l.RolledOut.IsZero() && pods[i].Spec.RestartPolicy == corev1.RestartPolicyAlways {
-				p.LostReadiness = true
-			}
-		}
+	l.observeProgress(pods)
+	if first {
+		l.observeEvents(s)
+	}
+	if o != nil {
+		l.observeRevisions(o.Revisions(s))
 	}
 	if l.Rollout.Done && l.RolledOut.IsZero() {
 		l.RolledOut = l.Now
 	}
 	return nil
+}
+
+func (l *Log) observePods(pods []corev1.Pod) {
+	for i := range l.Pods {
+		l.Pods[i].Live = false
+	}
+	for i := range pods {
+		p := l.pod(&pods[i])
+		if p == nil {
+			continue
+		}
+		wasReady := p.Ready
+		l.update(p, &pods[i])
+		becameUnready := wasReady && p.Live && !p.Ready
+		if becameUnready && !l.RolledOut.IsZero() && pods[i].Spec.RestartPolicy == corev1.RestartPolicyAlways {
+			p.LostReadiness = true
+		}
+	}
 }
 
 // pod finds or adds the entry of a pod. It is nil if the log is full.
@@ -203,9 +241,14 @@ func (l *Log) pod(pod *corev1.Pod) *Pod {
 	if len(l.Pods) == maxPods {
 		return nil
 	}
-	// API servers before 1.33 do not count the generations of a pod.
-	resized := pod.Generation > 1 || (pod.Generation == 0 && l.Ref.IsPod())
-	l.Pods = append(l.Pods, Pod{Name: pod.Name, UID: pod.UID, Created: pod.CreationTimestamp.UTC(), Resized: resized, Revision: facts.RevisionOfPod(l.Ref.Kind, pod)})
+	p := Pod{Name: pod.Name, UID: pod.UID, Created: pod.CreationTimestamp.UTC(), Revision: facts.RevisionOfPod(l.Ref.Kind, pod)}
+	if l.Ref.Kind.Kind == workload.DaemonSet.Kind {
+		p.Template = l.Ref.Name + "-" + pod.Labels[appsv1.ControllerRevisionHashLabelKey]
+	}
+	if l.Workload != nil && l.Workload.LimitsPredate(pod) {
+		p.Revision = "earlier"
+	}
+	l.Pods = append(l.Pods, p)
 	return &l.Pods[len(l.Pods)-1]
 }
 

@@ -1,39 +1,110 @@
 package watch
 
 import (
+	"cmp"
+	"regexp"
 	"slices"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/prometheus"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
+// minPrinted is the shortest --for of a printed command. Every source of usage shows a trend in that time.
+const minPrinted = 3 * time.Minute
+
+// Command verifies a subject for at least that long. Batch work ends the watch when it completes, so it gets the longest default.
+func Command(ref workload.Ref, d time.Duration) change.Steps {
+	if ref.Kind.Group == workload.Job.Group {
+		d = max(d, Longest)
+	}
+	return change.Plugin("verify", ref.Argument(), "-n", ref.Namespace).Flags("--for", Duration(roundUp(max(d, minPrinted))))
+}
+
+// command repeats this watch, for at least as long as it needs.
+func (v *Verdict) command(d time.Duration) change.Steps {
+	if v.log.Rollout.Batch {
+		d = max(d, Longest)
+	}
+	return Command(v.log.Ref, max(d, v.Needed))
+}
+
+func roundUp(d time.Duration) time.Duration {
+	unit := time.Minute
+	if d > 2*time.Hour {
+		unit = time.Hour
+	}
+	return (d + unit - 1).Truncate(unit)
+}
+
 // Offer gives the fixes of a pod's CPU and memory problems the command that verifies them. The command carries the time that the
-// failure took, because the pod that shows it is gone after the rollout.
-func Offer(c *facts.Pod, findings []report.Finding) {
+// failure took, because the pods that show it are gone after the rollout. h may be nil.
+func Offer(c *facts.Pod, findings []report.Finding, h *prometheus.History) {
+	offer(c, findings, func(container string) time.Duration { return timeToFailure(c, container, h) })
+}
+
+// Offer is [Offer] for the fixes in the report of a watch, which also knows the failures of pods that are gone.
+func (v *Verdict) Offer(c *facts.Pod, findings []report.Finding) {
+	offer(c, findings, func(container string) time.Duration { return max(timeToFailure(c, container, nil), v.before.lasted()) })
+}
+
+// Again is the command that verifies the undo.
+func (v *Verdict) Again() string { return v.command(0).String() }
+
+func offer(c *facts.Pod, findings []report.Finding, lasted func(container string) time.Duration) {
 	for i, f := range findings {
 		if group := f.Code.Group(); group != report.GroupCPU && group != report.GroupMemory && !Owns(f) {
 			continue
 		}
-		var lasted time.Duration
-		for _, k := range c.FailedContainers() {
-			if k.Name == f.Subject.Container {
-				lasted = End{Started: k.End().StartedAt.Time, At: k.End().FinishedAt.Time}.Lasted()
-			}
-		}
 		for j, r := range f.Remedies {
-			if ref, ok := verified(c, r); ok {
-				if ref.Kind.Group == workload.Job.Group { // it is watched until it completes
-					lasted = 0
-				}
-				findings[i].Remedies[j].Verify = Command(ref, min(2*lasted, maxNeeded)).String()
+			ref, ok := verified(c, r)
+			if !ok {
+				continue
+			}
+			d := neededAfter(lasted(f.Subject.Container))
+			if ref.IsPod() && facts.RolloutOfPod(c.Object).Batch {
+				d = max(d, Longest)
+			}
+			findings[i].Remedies[j].Verify = Command(ref, d).String()
+		}
+	}
+}
+
+// timeToFailure is the longest that a container ran until it failed, in this pod, its replicas or their history. "" is any container.
+func timeToFailure(c *facts.Pod, container string, h *prometheus.History) time.Duration {
+	const maxReplicas = 50
+	pods := []*corev1.Pod{c.Object}
+	if metav1.GetControllerOfNoCopy(c.Object) != nil && c.Snap != nil {
+		replicas := c.Snap.Replicas(workload.SubjectOf(&c.Object.ObjectMeta))
+		pods = append(pods, replicas[:min(len(replicas), maxReplicas)]...)
+	}
+	var longest time.Duration
+	for _, pod := range pods {
+		for _, k := range facts.ContainersOf(pod) {
+			if end := k.End(); end != nil && cmp.Or(container, k.Name) == k.Name && failed(pod, k, end) {
+				longest = max(longest, End{Started: end.StartedAt.Time, At: end.FinishedAt.Time}.Lasted())
 			}
 		}
 	}
+	if h == nil {
+		return longest
+	}
+	peers, err := regexp.Compile("^(?:" + workload.PeerNames(&c.Object.ObjectMeta) + ")$")
+	for _, pod := range h.Pods() {
+		replica := pod.Name == c.Object.Name || (err == nil && peers.MatchString(pod.Name))
+		if pod.Namespace == c.Object.Namespace && replica {
+			for _, kill := range storedKills(h, pod, container, h.Until) {
+				longest = max(longest, kill.Lasted())
+			}
+		}
+	}
+	return longest
 }
 
 // PodRef names a pod as the subject of a watch.

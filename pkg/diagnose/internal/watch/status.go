@@ -6,21 +6,24 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
 // update records the status of a pod.
 func (l *Log) update(p *Pod, pod *corev1.Pod) {
 	p.Live, p.Scheduled = facts.Active(pod) && pod.DeletionTimestamp == nil, pod.Spec.NodeName != ""
 	p.Waiting, p.Initializing = "", false
-	if p.Live && l.Rollout.Done { // a rollback leaves the labels of the pods that already have its template
-		p.Revision = l.Rollout.Revision
-	}
+	p.WasLive = p.WasLive || p.Live
+	l.updateRevision(p, pod)
+	p.updateResize(pod)
 	for _, c := range pod.Status.Conditions {
 		if c.Type == corev1.PodReady && p.Live {
 			p.Ready = c.Status == corev1.ConditionTrue
+			p.WasReady = p.WasReady || p.Ready
 		} else if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse {
 			p.Waiting = c.Reason
 		}
@@ -29,17 +32,53 @@ func (l *Log) update(p *Pod, pod *corev1.Pod) {
 		if p.Container(k.Name) == nil {
 			p.Containers = append(p.Containers, Container{Name: k.Name, Init: k.Init && !k.Sidecar})
 		}
-		p.Container(k.Name).update(k)
 		if k.Status != nil {
 			l.updateByContainer(p, pod, k)
 		}
+		p.Container(k.Name).update(k)
 	}
 	// A pod that is deleted, preempted or lost with its node has not failed by itself.
 	if reason := pod.Status.Reason; pod.Status.Phase == corev1.PodFailed && reason != "" && !slices.Contains([]string{"Terminated", "NodeShutdown", "Preempting", "NodeLost"}, reason) {
 		if !slices.ContainsFunc(p.Ends, func(e End) bool { return e.Container == "" }) {
-			p.Ends = append(p.Ends, End{Reason: reason, At: l.Now, Earlier: l.Now.Equal(l.Started) && l.replacesPods()})
+			p.Ends = append(p.Ends, End{Reason: reason, At: l.Now, Earlier: l.Now.Equal(l.Started) && (l.replacesPods() || l.ranAgain(p.Job))})
 		}
 	}
+}
+
+// updateRevision assigns a pod to the template that it runs with, where its labels do not.
+func (l *Log) updateRevision(p *Pod, pod *corev1.Pod) {
+	if by := metav1.GetControllerOfNoCopy(pod); by != nil && l.job(by.Name) != nil {
+		p.Job, p.Revision = by.Name, l.job(by.Name).Revision
+	}
+	// The rollback of a DaemonSet is a new generation, which the pods that already have its template do not get.
+	if l.Ref.Kind.Kind == workload.DaemonSet.Kind && p.Live && l.Rollout.Done {
+		p.Revision = l.Rollout.Revision
+	}
+}
+
+// updateResize records the limits that an in-place resize replaces: those of an earlier reading, or those that the kubelet still reports.
+func (p *Pod) updateResize(pod *corev1.Pod) {
+	p.Resized = p.Resized || facts.WasResized(pod)
+	var before []Container
+	differs := false
+	for _, k := range facts.ContainersOf(pod) {
+		spec := limitsOnly(k, k.Resources.Limits)
+		old := spec
+		if seen := p.Container(k.Name); seen != nil {
+			old.MemoryLimit, old.MilliCPU = seen.MemoryLimit, seen.MilliCPU
+		} else if p.Resized && k.Running() && k.Status.Resources != nil {
+			old = limitsOnly(k, k.Status.Resources.Limits)
+		}
+		before = append(before, old)
+		differs = differs || old.MemoryLimit != spec.MemoryLimit || old.MilliCPU != spec.MilliCPU
+	}
+	if differs {
+		p.Resized, p.BeforeResize = true, before
+	}
+}
+
+func limitsOnly(k facts.Container, limits corev1.ResourceList) Container {
+	return Container{Name: k.Name, Init: k.Init && !k.Sidecar, MemoryLimit: memsize.Bytes(limits), MilliCPU: limits.Cpu().MilliValue()}
 }
 
 // replacesPods reports whether pods that have ended are left over, and not the subject's result.
@@ -62,7 +101,9 @@ func (l *Log) updateByContainer(p *Pod, pod *corev1.Pod, k facts.Container) {
 	if !k.Init && (k.Running() || k.End() != nil) {
 		p.Ran = true
 	}
-	if k.Init && !k.Sidecar && k.Running() {
+	initRuns := k.Init && !k.Sidecar
+	probingStartup := k.StartupProbe != nil && k.Status.Started != nil && !*k.Status.Started
+	if k.Running() && (initRuns || probingStartup) {
 		p.Initializing = true
 	}
 	if w := k.Status.State.Waiting; w != nil && !slices.Contains([]string{"ContainerCreating", "PodInitializing", "CrashLoopBackOff"}, w.Reason) {
@@ -75,10 +116,22 @@ func (l *Log) updateByContainer(p *Pod, pod *corev1.Pod, k facts.Container) {
 		end := End{Container: k.Name, Reason: t.Reason, ExitCode: t.ExitCode, Started: t.StartedAt.UTC(), At: t.FinishedAt.UTC()}
 		beforeResize := l.resizing && p.Live
 		end.Earlier = beforeResize || (end.At.Before(l.Started) && l.mayBeFixed(p, pod, k, end))
-		// The first failure that counts ends the watch.
-		if !slices.ContainsFunc(p.Ends, func(e End) bool { return e.Container == k.Name && (e.At.Equal(end.At) || !e.Earlier) }) {
-			p.Ends = append(p.Ends, end)
-		}
+		p.addEnd(end)
+	}
+	// The kubelet can remove a terminated container before its status was read. Then only the count shows the restart.
+	seen := p.Container(k.Name)
+	if restarted := !seen.Started.IsZero() && k.Status.RestartCount > seen.Restarts; restarted && k.End() == nil {
+		p.addEnd(End{Container: k.Name, Started: seen.Started, At: l.Now, Earlier: l.resizing})
+	}
+}
+
+func (p *Pod) addEnd(end End) {
+	const maxEnds = 16
+	same := func(e End) bool { return e.Container == end.Container && e.At.Equal(end.At) }
+	counts := func(e End) bool { return !e.Earlier }
+	full := len(p.Ends) >= maxEnds && (end.Earlier || slices.ContainsFunc(p.Ends, counts))
+	if !full && !slices.ContainsFunc(p.Ends, same) {
+		p.Ends = append(p.Ends, end)
 	}
 }
 
@@ -100,6 +153,8 @@ func failed(pod *corev1.Pod, k facts.Container, t *corev1.ContainerStateTerminat
 // present spec counts until the container has outlived it, as after a change of a ConfigMap.
 func (l *Log) mayBeFixed(p *Pod, pod *corev1.Pod, k facts.Container, end End) bool {
 	switch {
+	case l.ranAgain(p.Job):
+		return true
 	case pod.Status.Phase == corev1.PodFailed:
 		return l.replacesPods()
 	case p.Resized, pod.DeletionTimestamp != nil:

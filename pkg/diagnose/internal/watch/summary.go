@@ -16,6 +16,11 @@ func (v *Verdict) Verification() *report.Verification {
 	seconds := func(d time.Duration) int64 { return int64(d.Seconds()) }
 	out := &report.Verification{Kind: l.Ref.Kind.Kind, StartedAt: metav1.NewTime(l.Started), RolledOutAt: metav1.NewTime(l.RolledOut), Interrupted: l.Interrupted,
 		WatchedSeconds: seconds(v.Watched), HistorySeconds: seconds(v.Stored), NeededSeconds: seconds(v.Needed), RemainingSeconds: seconds(v.Remaining), Containers: v.Containers()}
+	if out.Unchanged = v.unchanged(); !out.Unchanged {
+		for _, d := range v.changes {
+			out.Changes = append(out.Changes, report.TemplateChange{Container: d.Container, Field: d.Field, Old: d.Old, New: d.New})
+		}
+	}
 	if v.before.failure != nil {
 		out.FailedAfterSeconds = new(seconds(v.before.lasted()))
 	}
@@ -67,27 +72,21 @@ func higher[T cmp.Ordered](known *T, value T) *T {
 }
 
 // peakOf is the highest usage of a container, and whether no higher one can have been missed. A container that has finished took its
-// cgroup with it, so the pod's peak stands in for the time after its last sample.
+// cgroup with it. The pod's peak includes other containers, so it can only confirm that the last sample missed nothing.
 func (p *Pod) peakOf(k *Container) (peak uint64, exact bool) {
-	if k.Finished.IsZero() {
+	if k.Finished.IsZero() || !k.Exact {
 		return k.Peak, k.Exact
 	}
-	if p.Peak == 0 || p.PeakAt.Before(k.Finished) {
-		// Usage that stood still up to its last seconds has hardly jumped in them.
-		n := len(k.Samples)
-		settled := n > 2 && k.Finished.Sub(k.Samples[n-1].At) <= 3*time.Second && k.Samples[n-1].Held <= k.Samples[n/2].Held+noticeable
-		return k.Peak, k.Exact && settled
+	readAfterwards := p.Peak > 0 && !p.PeakAt.Before(k.Finished)
+	if readAfterwards && p.Peak <= k.Peak+k.Peak/10+k.Cache {
+		return k.Peak, true
 	}
-	var others uint64
-	for _, other := range p.Containers {
-		if other.Name != k.Name {
-			others += other.Peak + other.Cache
-		}
-	}
-	if p.Peak <= others+others/10 && k.Peak > 0 { // the peak may be theirs
+	if readAfterwards && len(p.Containers) == 1 {
 		return k.Peak, false
 	}
-	return max(k.Peak, p.Peak-min(p.Peak, k.Cache)), true
+	// Usage that stood still up to its last seconds has hardly jumped in them.
+	n := len(k.Samples)
+	return k.Peak, n > 2 && k.Finished.Sub(k.Samples[n-1].At) <= 3*time.Second && k.Samples[n-1].Held <= k.Samples[n/2].Held+noticeable
 }
 
 // Demand is the memory that a container was measured to need, in the pod that needed most.
@@ -100,7 +99,7 @@ type Demand struct {
 	Over time.Duration
 }
 
-// Demands are those of the containers whose peak is certain in every sampled pod.
+// Demands are those of the containers whose memory limit the fix raised, if their peak is certain in every sampled pod.
 func (v *Verdict) Demands() []Demand {
 	var out []Demand
 	for _, sum := range v.Containers() {
@@ -113,8 +112,10 @@ func (v *Verdict) Demands() []Demand {
 			if peak, exact := p.peakOf(k); peak > 0 {
 				d.Peak, d.Cache, certain = max(d.Peak, peak), max(d.Cache, k.Cache), certain && exact
 			}
-			if memory, _ := v.log.limitsOf(k); memory.raised() {
+			if memory, _ := v.limitsOf(k); memory.raised() {
 				d.Failed = memory.before
+			} else if !v.presumedFixed(p, k) {
+				certain = false
 			}
 			if k.Finished.IsZero() {
 				d.Over = v.Watched + v.Stored
@@ -127,11 +128,22 @@ func (v *Verdict) Demands() []Demand {
 	return out
 }
 
-// EvenCPU reports whether every sample of a container used about as much CPU as its average, so that a request can be sized by that.
-func (v *Verdict) EvenCPU(container string) bool {
+// presumedFixed reports whether a container is the one that a fix was about, where no earlier template shows that: it is the one that was
+// OOMKilled, or the only one.
+func (v *Verdict) presumedFixed(p *Pod, k *Container) bool {
+	return !v.changeKnown && (v.before.killed(k.Name) || len(p.Containers) == 1)
+}
+
+// SettlesCPU reports whether a container's CPU request can be sized by its average usage: the fix raised its CPU limit, and every sample
+// was near that average.
+func (v *Verdict) SettlesCPU(container string) bool {
 	for _, r := range v.runs() {
+		if r.Name != container {
+			continue
+		}
+		aboutCPU := r.cpu.raised() || (v.before.failure == nil && v.presumedFixed(r.pod, r.Container))
 		l, ok := loadOf(r.series)
-		if peak, _ := peakCPU(r.series); r.Name == container && ok && peak > 1.25*l.UsedCPUs {
+		if peak, _ := peakCPU(r.series); !aboutCPU || (ok && peak > 1.25*l.UsedCPUs) {
 			return false
 		}
 	}

@@ -51,7 +51,7 @@ func (v *Verdict) runOf(p *Pod, k *Container) run {
 		from = k.Started
 	}
 	r := run{pod: p, Container: k, series: k.series(from)}
-	r.memory, r.cpu = v.log.limitsOf(k)
+	r.memory, r.cpu = v.limitsOf(k)
 	suspect := r.memory.raised() || v.before.killed(k.Name)
 	r.growth = growthOf(r.series, k.MemoryLimit, suspect)
 	if k.Stored != nil {
@@ -69,7 +69,7 @@ func (v *Verdict) usage() {
 	runs := v.runs()
 	v.count(runs)
 	covered := v.Watched+v.Stored >= v.Needed
-	v.Reason, v.Remaining, v.Final = TooShort, max(v.Needed-v.Watched-v.Stored, 0), v.timeIsUp()
+	v.Reason, v.Remaining, v.Final = TooShort, max(v.Needed-v.Watched-v.Stored, 0), v.log.timeIsUp()
 	for _, r := range runs {
 		if v.leaks(r, covered) {
 			v.growth = r.growth
@@ -87,9 +87,9 @@ func (v *Verdict) usage() {
 		r := runs[growing]
 		v.Reason, v.Pod, v.Container, v.growth = StillGrowing, r.pod, r.Container, r.growth
 		v.Remaining = max(v.Remaining, v.Watched, Usual) // until the second half of the watch can be flat
-	case !covered:
 	case !v.log.Rollout.Done:
 		v.Reason = RolloutIncomplete
+	case !covered:
 	default:
 		v.conclude(runs)
 	}
@@ -98,11 +98,11 @@ func (v *Verdict) usage() {
 // count sets the time that counts, and extends the time that is needed to what the sources can show.
 func (v *Verdict) count(runs []run) {
 	v.Needed = max(v.Needed, FromCgroup.minSpan())
-	var oldest time.Duration
+	oldest := map[string]time.Duration{} // the longest run of each container
 	stored := map[string]time.Duration{} // the longest history of each container
 	for _, r := range runs {
 		if !r.Started.IsZero() {
-			oldest = max(oldest, v.log.Now.Sub(r.Started))
+			oldest[r.Name] = max(oldest[r.Name], v.log.Now.Sub(r.Started))
 		}
 		if stored[r.Name] = max(stored[r.Name], r.Stored.span()); len(r.series) > 0 {
 			v.Needed = max(v.Needed, r.series[0].Source.minSpan())
@@ -110,8 +110,11 @@ func (v *Verdict) count(runs []run) {
 			v.Needed = max(v.Needed, v.neededWithoutUsage(r))
 		}
 	}
-	v.Watched = min(v.Watched, oldest) // all pods may have been replaced since
+	if len(runs) == 0 {
+		v.Watched = 0
+	}
 	for i, r := range runs {
+		v.Watched = min(v.Watched, oldest[r.Name]) // all pods may have been replaced since the rollout
 		if i == 0 || stored[r.Name] < v.Stored {
 			v.Stored = stored[r.Name]
 		}
@@ -131,7 +134,7 @@ func (v *Verdict) neededWithoutUsage(r run) time.Duration {
 		return 0
 	}
 	seconds := 2 * v.before.lasted().Seconds() * float64(r.memory.now) / float64(r.memory.before)
-	return time.Duration(min(seconds, maxNeeded.Seconds())) * time.Second
+	return time.Duration(min(seconds, day.Seconds())) * time.Second
 }
 
 // leaks reports growth that has continued for longer, or to a higher usage, than the old limit allowed.

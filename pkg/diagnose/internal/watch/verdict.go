@@ -4,10 +4,8 @@ import (
 	"slices"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
-
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/report"
-	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
 // Times of a watch. They are conventions of this project.
@@ -15,10 +13,6 @@ const (
 	// Usual is the least that a watch takes by default, and Longest the most.
 	Usual   = 2 * time.Minute
 	Longest = 30 * time.Minute
-	// maxNeeded covers a daily peak. A failure that took weeks does not ask for months.
-	maxNeeded = day
-	// grace is how long an error of a rollout may last, such as a failed image pull, before it counts.
-	grace = time.Minute
 )
 
 // Reasons of a verdict, by state.
@@ -26,19 +20,22 @@ const (
 	NoFailure report.Reason = "NoFailure"
 	Completed report.Reason = "Completed"
 
-	OOMKilled        report.Reason = "OOMKilled"
-	ProcessOOMKilled report.Reason = "ProcessOOMKilled"
-	Restarted        report.Reason = "Restarted"
-	PodFailed        report.Reason = "PodFailed"
-	NotReady         report.Reason = "NotReady"
-	RolloutStuck     report.Reason = "RolloutStuck"
-	MemoryLeak       report.Reason = "MemoryLeak"
-	Throttled        report.Reason = "Throttled"
-	Thrashing        report.Reason = "Thrashing"
-	FindingRemains   report.Reason = "FindingRemains"
+	OOMKilled         report.Reason = "OOMKilled"
+	ProcessOOMKilled  report.Reason = "ProcessOOMKilled"
+	Restarted         report.Reason = "Restarted"
+	PodFailed         report.Reason = "PodFailed"
+	NotReady          report.Reason = "NotReady"
+	RolloutStuck      report.Reason = "RolloutStuck"
+	MemoryLeak        report.Reason = "MemoryLeak"
+	Throttled         report.Reason = "Throttled"
+	Thrashing         report.Reason = "Thrashing"
+	OutOfMemoryLogged report.Reason = "OutOfMemoryLogged"
+	FindingRemains    report.Reason = "FindingRemains"
 
 	RolloutIncomplete report.Reason = "RolloutIncomplete"
 	NotRunYet         report.Reason = "NotRunYet"
+	TooFewRuns        report.Reason = "TooFewRuns"
+	Interrupted       report.Reason = "Interrupted"
 	StillRunning      report.Reason = "StillRunning"
 	StillGrowing      report.Reason = "StillGrowing"
 	TooShort          report.Reason = "TooShort"
@@ -62,14 +59,21 @@ type Verdict struct {
 	end    *End
 	growth Growth
 	load   load
-	// worse says how the previous revision did better.
-	worse string
+	// changes are the fields that differ from the previous revision, if changeKnown. suspects are those that make the state worse.
+	changes, suspects []facts.Difference
+	changeKnown       bool
+	// lacksMemory and lacksCPU are what the rules found to be the cause of a failure.
+	lacksMemory, lacksCPU bool
+	// logged is the program's own out-of-memory line.
+	logged                    []report.Evidence
+	completedRuns, neededRuns int
 }
 
 // Judge gives the verdict on what was seen so far.
 func (l *Log) Judge() Verdict {
 	v := Verdict{State: report.StateTooEarly, log: l, before: l.baseline()}
-	v.Needed = max(min(2*v.before.lasted(), maxNeeded), l.For)
+	v.changes, v.changeKnown = l.differences()
+	v.Needed = max(neededAfter(v.before.lasted()), l.For)
 	if l.For == 0 {
 		v.Needed = max(v.Needed, Usual)
 	}
@@ -78,30 +82,27 @@ func (l *Log) Judge() Verdict {
 	}
 	switch {
 	case v.failure():
+	case l.isCronJob():
+		v.cronJob()
 	case l.Rollout.Complete:
-		v.State, v.Reason, v.Final, v.Needed = report.StateFixed, Completed, true, 0
+		v.complete()
 	case l.RolledOut.IsZero():
 		v.rollout()
 	case l.Rollout.Batch:
-		v.Reason, v.Final = StillRunning, v.timeIsUp()
+		v.Reason, v.Final = StillRunning, l.timeIsUp()
 	default:
 		v.usage()
 	}
-	if v.State == report.StateFixed && l.Interrupted { // the rules have not seen the node
-		v.State, v.Reason = report.StateTooEarly, TooShort
+	if v.State == report.StateFixed && l.Interrupted { // the rules have not seen the logs and the node
+		v.State, v.Reason = report.StateTooEarly, Interrupted
 	}
+	v.Final = v.Final || l.Elapsed() >= l.Bound()
 	return v
 }
 
-// Budget is how long the watch goes on after the rollout, at most.
-func (l *Log) Budget() time.Duration {
-	if l.For > 0 {
-		return l.For
-	}
-	return Longest
+func (v *Verdict) complete() {
+	v.State, v.Reason, v.Final, v.Needed = report.StateFixed, Completed, true, 0
 }
-
-func (v *Verdict) timeIsUp() bool { return v.Watched >= v.log.Budget() }
 
 func (v *Verdict) failed() bool {
 	return v.State == report.StateFailing || v.State == report.StateWorse
@@ -109,10 +110,8 @@ func (v *Verdict) failed() bool {
 
 // fail ends the watch.
 func (v *Verdict) fail(reason report.Reason, p *Pod, k *Container) {
-	v.State, v.Reason, v.Final, v.Pod, v.Container, v.Remaining = report.StateFailing, reason, true, p, k, 0
-	if v.worse = v.regression(); v.worse != "" {
-		v.State = report.StateWorse
-	}
+	v.Reason, v.Final, v.Pod, v.Container, v.Remaining = reason, true, p, k, 0
+	v.blame()
 }
 
 // failure looks for one in any pod of the latest revision, whatever the others do.
@@ -133,10 +132,21 @@ func (v *Verdict) failure() bool {
 	}
 	if i := slices.IndexFunc(latest, func(p *Pod) bool { return p.LostReadiness }); i >= 0 {
 		v.fail(NotReady, latest[i], nil)
-	} else if r := v.log.Rollout; r.Batch && r.Failed != "" {
+	} else if v.jobFailure() != "" {
 		v.fail(PodFailed, nil, nil)
 	}
 	return v.Final
+}
+
+// jobFailure is the reason with which the Job, or a Job of the CronJob, has failed.
+func (v *Verdict) jobFailure() string {
+	if job := v.log.failedJob(); job != nil {
+		return job.Failed
+	}
+	if r := v.log.Rollout; r.Batch {
+		return r.Failed
+	}
+	return ""
 }
 
 func (v *Verdict) reasonOfEnd(p *Pod) report.Reason {
@@ -149,7 +159,7 @@ func (v *Verdict) reasonOfEnd(p *Pod) report.Reason {
 	}
 	// Batch work and init containers grow until they are done.
 	run := slices.DeleteFunc(k.series(v.end.Started), func(s Sample) bool { return !s.At.Before(v.end.At) })
-	memory, _ := v.log.limitsOf(k)
+	memory, _ := v.limitsOf(k)
 	steadyState := !k.Init && !v.log.Rollout.Batch && !v.log.RolledOut.IsZero()
 	g := growthOf(run, k.MemoryLimit, true)
 	grewUntilKilled := g.Span >= FromCgroup.minSpan() && g.explains(v.end.Lasted())
@@ -158,32 +168,4 @@ func (v *Verdict) reasonOfEnd(p *Pod) report.Reason {
 		return MemoryLeak
 	}
 	return OOMKilled
-}
-
-// rollout judges one that is not complete.
-func (v *Verdict) rollout() {
-	l := v.log
-	waited := l.Now.Sub(l.Started)
-	soon := min(grace, l.RolloutTimeout)
-	v.Reason, v.Remaining, v.Final = RolloutIncomplete, v.Needed, waited >= l.RolloutTimeout || l.Rollout.Held && waited >= soon
-	if l.Ref.Kind.Kind == workload.CronJob.Kind && l.Rollout.Revision == "" {
-		v.Reason, v.Remaining, v.Final = NotRunYet, 0, waited >= l.For
-		return
-	}
-	for _, p := range l.pods(true) {
-		age := l.Now.Sub(p.Created)
-		if p.Resized {
-			age = waited
-		}
-		late := l.Rollout.Failed != "" || max(age, waited) >= l.RolloutTimeout && age >= soon/2
-		switch {
-		case !p.Live, p.Ready && !l.Ref.IsPod(), p.Initializing:
-		case late, p.Waiting != "" && p.Waiting != corev1.PodReasonUnschedulable && p.Scheduled && age >= soon: // an autoscaler takes minutes to add a node
-			v.fail(RolloutStuck, p, nil)
-			return
-		}
-	}
-	if l.Rollout.Failed != "" || l.Rollout.Refused != "" && waited >= soon {
-		v.fail(RolloutStuck, nil, nil)
-	}
 }

@@ -1,45 +1,153 @@
 package watch
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/exits"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// regression says how the subject did better before the latest change, "" if nothing shows that. A failure alone is no reason to undo
-// a fix that may have been too small.
-func (v *Verdict) regression() string {
-	l, before := v.log, v.before
-	var memory, cpu limits
-	if v.Container != nil {
-		memory, cpu = l.limitsOf(v.Container)
+// startup is the time in which a failure counts as one of a container's start.
+const startup = 30 * time.Second
+
+var pullErrors = []string{"ErrImagePull", "ImagePullBackOff", "InvalidImageName", "ErrImageNeverPull"}
+
+// blame makes a failure worse if it began with the latest change, and a changed field can cause its kind. A failure alone is no reason to
+// undo a fix that may have been too small.
+func (v *Verdict) blame() {
+	v.State, v.suspects = report.StateFailing, nil
+	if !v.log.changedRecently() || v.oldPodsFailAlike() {
+		return
 	}
-	ofMemory := slices.Contains([]report.Reason{OOMKilled, ProcessOOMKilled, Thrashing, MemoryLeak}, v.Reason)
-	ended := v.end != nil && v.Container != nil
-	switch {
-	case memory.lowered() && (ofMemory || ended):
-		return lowered("limits.memory", memory.before > 0, check.Bytes(memory.before))
-	case cpu.lowered() && !ofMemory:
-		return lowered("limits.cpu", cpu.before > 0, check.Cores(float64(cpu.before)/1000))
-	case v.Reason == RolloutStuck && (before.healthy() || before.ran() && (v.Pod == nil || !v.Pod.Ran)):
-		return "the pods of the previous revision ran"
-	case v.Reason == RolloutStuck && len(before.old) == 0 && l.Previous != nil && (v.Pod == nil || !v.Pod.Scheduled) && l.Workload.RequestsMoreThan(l.Previous):
-		return "the previous revision requested less"
-	case !ended || ofMemory && memory.raised():
-	case before.healthy():
-		return "the pods of the previous revision were Ready, without a restart"
-	case before.replaced && before.lasted() > 2*v.end.Lasted()+grace/2:
-		return fmt.Sprintf("it used to run for %s, and now failed after %s", check.Lasted(before.lasted()), check.Lasted(v.end.Lasted().Round(time.Second)))
+	for _, d := range v.changes {
+		// A request and its limit are restored together, so that the pod stays valid and keeps its QoS class.
+		sameResource := func(o facts.Difference) bool {
+			return d.Kind == facts.OfResources && o.Container == d.Container && o.Resource == d.Resource
+		}
+		if slices.ContainsFunc(v.changes, func(o facts.Difference) bool { return (o == d || sameResource(o)) && v.canCause(o) }) {
+			v.State, v.suspects = report.StateWorse, append(v.suspects, d)
+		}
 	}
-	return ""
 }
 
-func lowered(field string, wasSet bool, was string) string {
-	if !wasSet {
-		return "the previous revision had no " + field
+// changedRecently reports whether the watch saw the old pods, or the template is less than a day old. For a CronJob it means that no Job
+// has completed with the template.
+func (l *Log) changedRecently() bool {
+	if l.isCronJob() {
+		return !slices.ContainsFunc(l.Jobs, func(job Job) bool { return job.Revision == l.Rollout.Revision && job.Complete })
 	}
-	return fmt.Sprintf("the previous revision had %s: %s", field, was)
+	return l.Now.Sub(l.changed) < day || slices.ContainsFunc(l.pods(false), func(p *Pod) bool { return p.WasLive })
+}
+
+// oldPodsFailAlike reports whether the same failure also occurs without the change. An earlier OOM kill that took much longer is another one.
+func (v *Verdict) oldPodsFailAlike() bool {
+	if v.end == nil {
+		return false
+	}
+	alike := func(e End) bool {
+		if e.Container != v.end.Container || e.OOM() != v.end.OOM() {
+			return false
+		}
+		if !e.OOM() {
+			return e.ExitCode == v.end.ExitCode
+		}
+		return !e.At.Before(v.log.Started) || !v.muchSoonerThan(e.Lasted())
+	}
+	return slices.ContainsFunc(v.before.old, func(p *Pod) bool { return slices.ContainsFunc(p.Ends, alike) })
+}
+
+func (v *Verdict) muchSoonerThan(lasted time.Duration) bool { return lasted > 2*v.end.Lasted()+startup }
+
+// canCause reports whether a changed field can cause the failure.
+func (v *Verdict) canCause(d facts.Difference) bool {
+	switch {
+	case v.Reason == RolloutStuck && (v.Pod == nil || !v.Pod.Scheduled):
+		return v.keepsPodsOut(d)
+	case v.Pod == nil:
+		return false
+	case slices.Contains(pullErrors, v.Pod.Waiting):
+		return d.Kind == facts.OfImage
+	case v.Container != nil && d.Container != "" && d.Container != v.Container.Name:
+		return false
+	case d.Kind == facts.OfResources:
+		return v.limitIsTooLow(d)
+	}
+	return d.Kind != facts.OfPlacement && v.failsFromTheStart()
+}
+
+// keepsPodsOut reports whether a field can be why new pods are rejected or cannot be scheduled.
+func (v *Verdict) keepsPodsOut(d facts.Difference) bool {
+	before, now := d.Amounts()
+	raised := d.Kind == facts.OfResources && now > before
+	if v.Pod == nil {
+		return raised && v.log.Rollout.Refused != ""
+	}
+	return d.Kind == facts.OfPlacement || (raised && v.log.requestsMore())
+}
+
+func (l *Log) requestsMore() bool {
+	return l.Previous != nil && l.Workload.RequestsMoreThan(l.Previous)
+}
+
+// limitIsTooLow reports whether a limit was lowered, and the container fails for lack of that resource.
+func (v *Verdict) limitIsTooLow(d facts.Difference) bool {
+	if before, now := d.Amounts(); !d.Limit || !isLower(whole(1000*now), whole(1000*before)) {
+		return false
+	}
+	switch d.Resource {
+	case corev1.ResourceMemory:
+		return v.lacksMemory || slices.Contains([]report.Reason{OOMKilled, ProcessOOMKilled, Thrashing, OutOfMemoryLogged}, v.Reason)
+	case corev1.ResourceCPU:
+		return v.lacksCPU || v.Reason == Throttled || (v.failsProbe() && v.before.stillHealthy())
+	}
+	return false
+}
+
+// failsProbe reports whether a container runs without becoming Ready, or was stopped by a signal as after a failed probe.
+func (v *Verdict) failsProbe() bool {
+	const exitSIGTERM = 143
+	if v.end == nil {
+		return v.Reason == RolloutStuck && v.Pod.Ran
+	}
+	return !v.end.OOM() && (v.end.ExitCode == exits.SIGKILL || v.end.ExitCode == exitSIGTERM)
+}
+
+// failsFromTheStart reports whether the new pods cannot start where the old ones could. A later failure may have any cause.
+func (v *Verdict) failsFromTheStart() bool {
+	if v.Reason == RolloutStuck {
+		return v.before.healthy()
+	}
+	if v.end == nil || v.Container == nil {
+		return false
+	}
+	if memory, _ := v.limitsOf(v.Container); v.end.OOM() && memory.raised() {
+		return false
+	}
+	atStart := v.end.Lasted() < startup
+	if v.before.healthy() {
+		return !v.Pod.WasReady || (atStart && v.before.stillHealthy())
+	}
+	return atStart && !v.Pod.WasReady && v.oldPodsRanLonger()
+}
+
+func (v *Verdict) oldPodsRanLonger() bool {
+	return v.before.replaced && v.muchSoonerThan(v.before.lasted())
+}
+
+// Undo is the fix for the state worse. c is the pod that decides, or nil.
+func (v *Verdict) Undo(c *facts.Pod) report.Remedy {
+	l := v.log
+	if l.Workload == nil {
+		return report.Remedy{Summary: "No undo is known: a pod keeps no earlier revision. Restore the old values from its manifest."}
+	}
+	g := fix.Regression{Workload: l.Workload, Fields: v.suspects, Others: len(v.changes) > len(v.suspects)}
+	if l.Previous != nil {
+		g.Revision = l.Previous.Number
+	}
+	return fix.Rollback(g, c)
 }

@@ -272,6 +272,7 @@ func TestEverySignatureChangesAnAnswer(t *testing.T) {
 		program.BusError:               {on: hugePages, line: "Bus error (core dumped)", want: "hugepages-2Mi"},
 		program.NoSpaceLeft:            {on: crashed, line: "write /data/wal: no space left on device", want: "df -h"},
 		program.ChildKilled:            {on: crashed, line: "/entrypoint.sh: line 12:    17 Killed                  python train.py", want: child},
+		program.OutOfMemory:            {on: crashed, line: "1767: Client meter disconnected due to out of memory.", want: "memory cap"},
 		program.AllocationFailed:       {on: crashed, line: "MemoryError", want: "ulimit -v"},
 	}
 	for _, s := range program.Signatures {

@@ -25,7 +25,7 @@ func Settle(c *facts.Pod, demands []watch.Demand) []report.Remedy {
 	var all []saving
 	for _, d := range demands {
 		p := profile.Named(c, d.Container)
-		k, files, counted, settled := p.Container, d.Cache, true, false
+		k, files, counted, settled := p.Container, d.Cache, true, d.Over == 0
 		limit := memsize.Bytes(k.Resources.Limits)
 		if s, ok := sizingOf(c, k); ok {
 			g, _ := c.ContainerGroup(k.Name)

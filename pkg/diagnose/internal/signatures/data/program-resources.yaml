@@ -188,3 +188,10 @@
   examples:
   - 'memory allocation of 5368709120 bytes failed'
   - 'MemoryError'
+- reason: OutOfMemory
+  pattern: '(?m)^out of memory$'
+  headline: 'the program reported that it ran out of memory'
+  fix: 'Check the log for the allocation that failed. If the program has a memory cap of its own, raise it together with limits.memory.'
+  shortFix: 'check the log'
+  examples:
+  - 'out of memory'

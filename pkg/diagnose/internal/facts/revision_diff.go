@@ -1,0 +1,146 @@
+package facts
+
+import (
+	"bytes"
+	"encoding/json"
+	"maps"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
+	"k8s.io/apimachinery/pkg/api/resource"
+)
+
+// DifferenceKind groups the fields of a pod template by the failures that they can cause.
+type DifferenceKind int
+
+// Kinds of differences.
+const (
+	// OfResources is a container's request or limit.
+	OfResources DifferenceKind = iota
+	OfImage
+	// OfPlacement is a field that the scheduler reads.
+	OfPlacement
+	// OfProgram is any other field, such as a variable, a probe or a volume.
+	OfProgram
+)
+
+// Difference is a field in which two pod templates differ.
+type Difference struct {
+	Kind DifferenceKind
+	// Container is "" for a field of the pod.
+	Container string
+	Init      bool
+	Field     string
+	// Old and New are set for resources and images only. A request or limit that is not set is "".
+	Old, New string
+	// Resource and Limit identify a request or limit.
+	Resource corev1.ResourceName
+	Limit    bool
+}
+
+// Amounts are Old and New of a request or limit, 0 where it is not set.
+func (d Difference) Amounts() (old, now float64) {
+	parse := func(text string) float64 {
+		q, _ := resource.ParseQuantity(text)
+		return q.AsApproximateFloat64()
+	}
+	return parse(d.Old), parse(d.New)
+}
+
+var placementFields = []string{"nodeName", "nodeSelector", "affinity", "tolerations", "topologySpreadConstraints", "schedulerName", "schedulingGates",
+	"priority", "priorityClassName", "resourceClaims"}
+
+// Differences lists the fields in which two pod specs differ, resources first. A snapshot has only the arguments and variable values that
+// size a program, so others can differ unseen.
+func Differences(old, now *corev1.PodSpec) []Difference {
+	var out []Difference
+	before, after := ContainersOf(&corev1.Pod{Spec: *old}), ContainersOf(&corev1.Pod{Spec: *now})
+	for _, k := range after {
+		if i := slices.IndexFunc(before, func(was Container) bool { return was.Name == k.Name }); i >= 0 {
+			out = append(out, containerDifferences(before[i].Container, k.Container, k.Init)...)
+			before = slices.Delete(slices.Clone(before), i, i+1)
+		} else {
+			out = append(out, Difference{Kind: OfProgram, Field: "container " + k.Name})
+		}
+	}
+	for _, removed := range before {
+		out = append(out, Difference{Kind: OfProgram, Field: "container " + removed.Name})
+	}
+	for _, field := range differingFields(old, now, "containers", "initContainers") {
+		d := Difference{Kind: OfProgram, Field: field}
+		if slices.Contains(placementFields, field) {
+			d.Kind = OfPlacement
+		}
+		out = append(out, d)
+	}
+	slices.SortStableFunc(out, func(a, b Difference) int { return int(a.Kind - b.Kind) })
+	return out
+}
+
+func containerDifferences(old, now corev1.Container, init bool) []Difference {
+	out := slices.Concat(amountDifferences(old.Resources.Limits, now.Resources.Limits, true), amountDifferences(old.Resources.Requests, now.Resources.Requests, false))
+	if old.Image != now.Image {
+		out = append(out, Difference{Kind: OfImage, Field: "image", Old: old.Image, New: now.Image})
+	}
+	for _, name := range differingVariables(old.Env, now.Env) {
+		out = append(out, Difference{Kind: OfProgram, Field: "env " + name})
+	}
+	for _, field := range differingFields(old, now, "resources", "image", "env") {
+		out = append(out, Difference{Kind: OfProgram, Field: field})
+	}
+	for i := range out {
+		out[i].Container, out[i].Init = now.Name, init
+	}
+	return out
+}
+
+func amountDifferences(old, now corev1.ResourceList, limit bool) []Difference {
+	text := func(list corev1.ResourceList, name corev1.ResourceName) string {
+		if q, set := list[name]; set {
+			return q.String()
+		}
+		return ""
+	}
+	prefix := "requests."
+	if limit {
+		prefix = "limits."
+	}
+	var out []Difference
+	for _, name := range keysOfBoth(old, now) {
+		if was := old[name]; !was.Equal(now[name]) {
+			out = append(out, Difference{Field: prefix + string(name), Old: text(old, name), New: text(now, name), Resource: name, Limit: limit})
+		}
+	}
+	return out
+}
+
+func differingVariables(old, now []corev1.EnvVar) []string {
+	byName := func(env []corev1.EnvVar) map[string]corev1.EnvVar {
+		out := map[string]corev1.EnvVar{}
+		for _, e := range env {
+			out[e.Name] = e
+		}
+		return out
+	}
+	a, b := byName(old), byName(now)
+	return slices.DeleteFunc(keysOfBoth(a, b), func(name string) bool { return equality.Semantic.DeepEqual(a[name], b[name]) })
+}
+
+// differingFields names the JSON fields in which two values of one API type differ.
+func differingFields(old, now any, except ...string) []string {
+	fields := func(v any) (out map[string]json.RawMessage) {
+		data, _ := json.Marshal(v) // API types always encode
+		_ = json.Unmarshal(data, &out)
+		return out
+	}
+	a, b := fields(old), fields(now)
+	return slices.DeleteFunc(keysOfBoth(a, b), func(field string) bool { return slices.Contains(except, field) || bytes.Equal(a[field], b[field]) })
+}
+
+func keysOfBoth[K ~string, V any](a, b map[K]V) []K {
+	keys := slices.AppendSeq(slices.Collect(maps.Keys(a)), maps.Keys(b))
+	slices.SortFunc(keys, func(x, y K) int { return strings.Compare(string(x), string(y)) })
+	return slices.Compact(keys)
+}

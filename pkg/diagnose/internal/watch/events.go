@@ -1,0 +1,66 @@
+package watch
+
+import (
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/exits"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+)
+
+// observeEvents finds the time to failure of pods that are gone. Their Started events outlive them by an hour, and count the restarts.
+func (l *Log) observeEvents(s *snapshot.Snapshot) {
+	harmless := map[types.UID]bool{} // restarted by a reboot, a resize or a new image
+	for _, e := range s.EventsFor("SandboxChanged", "Killing") {
+		if m, _ := exits.Stops.Match(e.Message); m.Fix != "" && m.Reason != "FailedPostStartHook" {
+			harmless[e.InvolvedObject.UID] = true
+		}
+	}
+	for _, e := range s.EventsFor("Started") {
+		pod, container := e.InvolvedObject, facts.EventContainer(*e)
+		if container == "" || harmless[pod.UID] || !l.ownsGonePod(pod) {
+			continue
+		}
+		if lasted, restarted := meanRun(e); restarted {
+			at := facts.LastSeen(*e).UTC()
+			l.rememberFailure(End{Container: container, Started: at.Add(-lasted), At: at, Earlier: true})
+		}
+	}
+}
+
+func (l *Log) ownsGonePod(pod corev1.ObjectReference) bool {
+	exists := slices.ContainsFunc(l.Pods, func(p Pod) bool { return p.UID == pod.UID })
+	return pod.Namespace == l.Ref.Namespace && !exists && l.couldOwn(pod.Name)
+}
+
+// meanRun is the average time between the starts that an event counts, without the kubelet's default back-off.
+func meanRun(started *corev1.Event) (time.Duration, bool) {
+	const firstBackOff, maxBackOff, backOffReset, maxCount = 10 * time.Second, 5 * time.Minute, 10 * time.Minute, 100_000
+	count := started.Count
+	if started.Series != nil {
+		count = started.Series.Count
+	}
+	restarts := time.Duration(min(count, maxCount)) - 1
+	if restarts < 1 {
+		return 0, false
+	}
+	total := facts.LastSeen(*started).Sub(facts.FirstSeen(*started))
+	if total/restarts < backOffReset+maxBackOff {
+		delay := firstBackOff
+		for range restarts - 1 { // the first restart is immediate
+			total, delay = total-delay, min(2*delay, maxBackOff)
+		}
+	}
+	return max(total/restarts, 0).Round(time.Second), true
+}
+
+// rememberFailure keeps the failure of a gone pod that took longest.
+func (l *Log) rememberFailure(e End) {
+	if l.StoredFailure == nil || e.Lasted() >= l.StoredFailure.Lasted() {
+		l.StoredFailure = &e
+	}
+}

@@ -1,0 +1,64 @@
+package watch
+
+import (
+	"slices"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/profile"
+	"github.com/noderes/kubectl-noderes/pkg/internal/program"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// outOfMemory are the log signatures by which a program reports that it could not allocate memory.
+var outOfMemory = []program.Reason{program.JVMHeapFull, program.JVMMetaspaceFull, program.JVMDirectMemoryFull, program.JVMCannotReserveMemory, program.NodeJSHeapFull,
+	program.GoOutOfMemory, program.DotNetHeapFull, program.DotNetOutOfMemory, program.PHPMemoryLimit, program.AllocationFailed, program.OutOfMemory}
+
+// ownOutOfMemory finds such a line of the container's own runtime. Clients also log the errors of their servers.
+func ownOutOfMemory(p *profile.Profile, log profile.Log, counts func(program.Match) bool) (program.Match, bool) {
+	for _, m := range log.Matches {
+		from := m.Signature().Runtime
+		own := from == "" || from == p.Runtime.Name || p.Basis == profile.Unknown
+		if own && slices.Contains(outOfMemory, m.Reason) && counts(m) {
+			return m, true
+		}
+	}
+	return program.Match{}, false
+}
+
+// weighLogs fails the watch if a container that kept running logged that it ran out of memory during it, and reports whether it did.
+func (v *Verdict) weighLogs(c *facts.Pod, pod *Pod) bool {
+	for _, k := range c.Containers() {
+		watched := pod.Container(k.Name)
+		if watched == nil || !k.Running() {
+			continue
+		}
+		p := profile.Of(c, k)
+		log := p.CurrentLog()
+		m, found := ownOutOfMemory(p, log, func(m program.Match) bool {
+			return !later(m.Last, watched.Started).Before(v.log.Started) // a line without a timestamp is as old as its container, at most
+		})
+		if found {
+			v.growth, v.load, v.logged = Growth{}, load{}, []report.Evidence{log.Evidence(m, "the container's log")}
+			v.fail(OutOfMemoryLogged, pod, watched)
+			return true
+		}
+	}
+	return false
+}
+
+// explainFailure adds what the rules and the log show of a failure that the status left open: whether memory or CPU was lacking.
+func (v *Verdict) explainFailure(c *facts.Pod, findings []report.Finding) {
+	for _, f := range findings {
+		otherContainer := v.Container != nil && f.Subject.Container != v.Container.Name
+		if IsProblem(f) && !otherContainer {
+			v.lacksMemory = v.lacksMemory || f.Category() == report.CategoryOOMKill
+			v.lacksCPU = v.lacksCPU || f.Code.Has(report.Throttling)
+		}
+	}
+	if v.Container != nil && v.end != nil {
+		p := profile.Named(c, v.Container.Name)
+		_, found := ownOutOfMemory(p, p.LastLog(), func(program.Match) bool { return true })
+		v.lacksMemory = v.lacksMemory || found
+	}
+	v.blame()
+}
