@@ -66,7 +66,7 @@ test:
 
 ## sweeps: the slow tests, which check a property on every recorded case or on large inputs
 sweeps:
-	$(GO) test -timeout 20m -run '$(SWEEPS)' ./pkg/cli ./pkg/diagnose ./test/growth ./test/schema
+	$(GO) test -timeout 20m -run '$(SWEEPS)' ./pkg/cli ./pkg/diagnose ./pkg/diagnose/internal/watchtest ./test/growth ./test/schema
 
 ## race: the race detector, which needs a C compiler, on the packages that start goroutines and the commands' tests that start a server
 # TestReadIsEnough compares reports, which takes minutes with the detector.

@@ -1,0 +1,195 @@
+package watchtest
+
+import (
+	"encoding/json"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/program"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
+)
+
+type object = map[string]any
+
+var epoch = time.Date(2026, 7, 14, 9, 0, 0, 0, time.UTC)
+
+func stamp(d time.Duration) string { return epoch.Add(d).Format(time.RFC3339) }
+
+var database = workload.Custom("Database")
+
+// meta has the name as UID. The owner's kind is "" for none.
+func meta(name string, created time.Duration, owner workload.Kind, ownerName string) object {
+	m := object{"namespace": "shop", "name": name, "uid": name, "generation": 1, "creationTimestamp": stamp(created)}
+	if version := owner.APIVersion(); owner.Kind != "" {
+		if owner.IsCustom() {
+			version = "example.com/v1"
+		}
+		m["ownerReferences"] = []object{{"apiVersion": version, "kind": owner.Kind, "name": ownerName, "uid": ownerName, "controller": true}}
+	}
+	return m
+}
+
+func (c *cluster) spec(i int) object {
+	t, policy := c.templates[i], "Always"
+	if c.is(workload.Job) || c.is(workload.CronJob) {
+		policy = "Never"
+	}
+	return object{"restartPolicy": policy, "containers": []object{{"name": "app", "image": t.image,
+		"resources": object{"requests": object{"memory": fmt.Sprint(t.request, "Mi")}, "limits": object{"memory": fmt.Sprint(t.limit, "Mi")}}}}}
+}
+
+func (c *cluster) podTemplate(i int) object { return object{"spec": c.spec(i)} }
+
+func condition(kind string, holds bool, reason string) object {
+	return object{"type": kind, "status": map[bool]string{true: "True", false: "False"}[holds], "reason": reason}
+}
+
+func terminated(e *exit) object {
+	reason := map[int32]string{0: "Completed", 1: "Error", 2: "Error", 137: "OOMKilled"}[e.code]
+	return object{"terminated": object{"reason": reason, "exitCode": e.code, "startedAt": stamp(e.started), "finishedAt": stamp(e.at)}}
+}
+
+func (c *cluster) podObject(p *pod) object {
+	owner, ownerName := c.kind, "web"
+	labels := object{}
+	switch {
+	case p.job != nil:
+		owner, ownerName = workload.Job, p.job.name
+	case c.is(workload.Pod):
+		owner = workload.Kind{}
+	case c.is(workload.Deployment):
+		owner, ownerName, labels["pod-template-hash"] = workload.ReplicaSet, "web-"+hash(p.template), hash(p.template)
+	case c.is(workload.StatefulSet):
+		labels["controller-revision-hash"] = "web-" + hash(p.template)
+	case c.is(workload.DaemonSet):
+		labels["controller-revision-hash"], labels["pod-template-generation"] = hash(p.template), fmt.Sprint(p.template+1)
+	}
+	m, spec := meta(p.name, p.created, owner, ownerName), c.spec(p.template)
+	if m["uid"], m["labels"] = fmt.Sprint("pod-", p.id), labels; p.resized {
+		m["generation"] = 2
+	}
+	if p.waiting == "Unschedulable" {
+		return object{"metadata": m, "spec": spec, "status": object{"phase": "Pending", "conditions": []object{condition("PodScheduled", false, p.waiting)}}}
+	}
+	spec["nodeName"] = "n1"
+	phase, container := "Running", object{"name": "app", "ready": c.ready(p), "restartCount": p.restarts, "state": object{"running": object{"startedAt": stamp(p.started)}}}
+	switch {
+	case p.over:
+		phase, container["state"] = map[bool]string{true: "Succeeded", false: "Failed"}[p.last.code == 0], terminated(p.last)
+	case p.waiting != "":
+		phase, container["state"] = "Pending", object{"waiting": object{"reason": p.waiting}}
+	case !c.running(p):
+		container["state"] = object{"waiting": object{"reason": "CrashLoopBackOff"}}
+	}
+	if p.last != nil && !p.over {
+		container["lastState"] = terminated(p.last)
+	}
+	return object{"metadata": m, "spec": spec, "status": object{"phase": phase, "conditions": []object{condition("Ready", c.ready(p), "")}, "containerStatuses": []object{container}}}
+}
+
+func (c *cluster) jobObject(j *job) object {
+	status := object{"active": 1, "ready": map[bool]int{true: 1}[c.ready(j.pod)]}
+	if j.pod.over && j.pod.last.code == 0 {
+		status = object{"succeeded": 1, "conditions": []object{condition("Complete", true, "")}}
+	} else if j.pod.over {
+		status = object{"failed": 1, "conditions": []object{condition("Failed", true, "BackoffLimitExceeded")}}
+	}
+	var owner workload.Kind
+	if c.is(workload.CronJob) {
+		owner = c.kind
+	}
+	return object{"metadata": meta(j.name, j.created, owner, "web"), "spec": object{"template": c.podTemplate(j.template)}, "status": status}
+}
+
+// addWorkload adds the subject and its revisions, with the status that its controller would write.
+func (c *cluster) addWorkload(lists map[string][]object) {
+	updated, old := c.split()
+	ready := 0
+	for _, p := range c.pods {
+		ready += map[bool]int{true: 1}[c.ready(p)]
+	}
+	m := meta("web", -never, workload.Kind{}, "")
+	m["generation"], m["annotations"] = c.latest+1, object{"deprecated.daemonset.template.generation": fmt.Sprint(c.latest + 1)}
+	spec := object{"replicas": c.replicas, "template": c.podTemplate(c.latest)}
+	status := object{"observedGeneration": c.latest + 1, "replicas": len(c.pods), "updatedReplicas": len(updated), "availableReplicas": ready, "readyReplicas": ready}
+	switch {
+	case c.is(workload.Job), c.is(workload.Pod), c.kind.IsCustom():
+		return
+	case c.is(workload.CronJob):
+		spec, status = object{"schedule": "*/3 * * * *", "jobTemplate": object{"spec": object{"template": c.podTemplate(c.latest)}}}, nil
+	case c.is(workload.Deployment):
+		if len(old) > 0 && c.now-c.progressed > 10*time.Minute {
+			status["conditions"] = []object{condition("Progressing", false, "ProgressDeadlineExceeded")}
+		}
+	case c.is(workload.StatefulSet):
+		status["updateRevision"] = "web-" + hash(c.latest)
+	case c.is(workload.DaemonSet):
+		status = object{"observedGeneration": c.latest + 1, "desiredNumberScheduled": c.replicas, "currentNumberScheduled": len(c.pods), "updatedNumberScheduled": len(updated), "numberAvailable": ready}
+	}
+	lists[c.kind.Resource] = []object{{"metadata": m, "spec": spec, "status": status}}
+	for i, t := range c.templates[:c.latest+1] {
+		m := meta("web-"+hash(i), t.applied, c.kind, "web")
+		if c.is(workload.Deployment) {
+			m["annotations"] = object{"deployment.kubernetes.io/revision": fmt.Sprint(i + 1)}
+			lists["replicasets"] = append(lists["replicasets"], object{"metadata": m, "spec": object{"template": c.podTemplate(i)}})
+		} else if c.is(workload.StatefulSet) || c.is(workload.DaemonSet) {
+			lists["controllerrevisions"] = append(lists["controllerrevisions"], object{"metadata": m, "revision": i + 1, "data": object{"spec": object{"template": c.podTemplate(i)}}})
+		}
+	}
+}
+
+// restartedAndGone are the deleted pods whose Started event counts a restart and has not expired.
+func (c *cluster) restartedAndGone() []*pod {
+	var out []*pod
+	for _, p := range c.gone {
+		if p.restarts > 1 && p.started <= c.now && c.now-p.started < time.Hour {
+			out = append(out, p)
+		}
+	}
+	return out
+}
+
+// snapshot is what verify reads with the view role.
+func (c *cluster) snapshot(t *testing.T) *snapshot.Snapshot {
+	t.Helper()
+	b := snapshot.NewBuilder()
+	add := func(path string, data []byte) {
+		if err := b.Add(path, data); err != nil {
+			t.Fatal(err)
+		}
+	}
+	lists := map[string][]object{"pods": {}, "jobs": {}, "events": {}}
+	c.addWorkload(lists)
+	for _, j := range c.jobs {
+		lists["jobs"] = append(lists["jobs"], c.jobObject(j))
+	}
+	for _, p := range c.pods {
+		if lists["pods"] = append(lists["pods"], c.podObject(p)); !c.running(p) {
+			continue
+		}
+		usage := []object{{"name": "app", "usage": object{"cpu": "100m", "memory": "50Mi"}}}
+		lists["pods.metrics.k8s.io"] = append(lists["pods.metrics.k8s.io"], object{"metadata": object{"namespace": "shop", "name": p.name}, "containers": usage})
+		if c.log != nil {
+			add(program.LogFile("shop", p.name, "app", false), program.ScanLog([]byte(c.log(c.now))).JSON())
+		}
+	}
+	for _, p := range c.restartedAndGone() {
+		lists["events"] = append(lists["events"], object{"metadata": meta(fmt.Sprint("started-", p.id), p.firstStart, workload.Kind{}, ""),
+			"reason": "Started", "count": p.restarts + 1, "firstTimestamp": stamp(p.firstStart), "lastTimestamp": stamp(p.started),
+			"involvedObject": object{"kind": "Pod", "namespace": "shop", "name": p.name, "uid": fmt.Sprint("pod-", p.id), "fieldPath": "spec.containers{app}"}})
+	}
+	for resource, items := range lists {
+		data, err := json.Marshal(object{"items": items})
+		if err != nil {
+			t.Fatal(err)
+		}
+		add("cluster/"+resource+".json", data)
+	}
+	s, err := b.Build(snapshot.Manifest{CapturedAt: epoch.Add(c.now)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
