@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -40,6 +41,8 @@ type scene struct {
 	mu      sync.Mutex
 	elapsed time.Duration
 	writes  int
+	// errOut replaces standard error.
+	errOut io.Writer
 }
 
 func stamp(d time.Duration) string { return fixedAt.Add(d).Format(time.RFC3339) }
@@ -140,6 +143,9 @@ func (s *scene) verify(ctx context.Context, t *testing.T, args ...string) (out, 
 	server := httptest.NewServer(s)
 	defer server.Close()
 	streams, _, o, e := genericiooptions.NewTestIOStreams()
+	if s.errOut != nil {
+		streams.ErrOut = s.errOut
+	}
 	cmd := newCmdVerify(streams, func(d time.Duration) <-chan time.Time {
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -171,7 +177,7 @@ func TestVerify(t *testing.T) {
 		"leak":     {&scene{before: "128Mi", after: "512Mi", oldRun: 2 * time.Minute, usage: leak}, "deploy/web", "failing", "MemoryLeak", ""},
 		"child":    {&scene{before: "128Mi", after: "512Mi", usage: steady, childKill: true}, "deploy/web", "failing", "ProcessOOMKilled", "--limits=memory=2Gi"},
 		"cpu":      {&scene{before: "128Mi", after: "512Mi", usage: steady, throttled: 0.6}, "deploy/web", "failing", "Throttled", "--limits=cpu="},
-		"worse":    {&scene{before: "512Mi", after: "128Mi", newRun: 5 * time.Second, usage: steady}, "deploy/web", "worse", "OOMKilled", "kubectl -n shop rollout undo deployment/web --to-revision=4"},
+		"worse":    {&scene{before: "512Mi", after: "128Mi", newRun: 5 * time.Second, usage: steady}, "deploy/web", "worse", "OOMKilled", "set resources deployment/web -c app --limits=memory=512Mi"},
 		"view":     {&scene{before: "128Mi", after: "512Mi", usage: steady, viewRole: true}, "deploy/web", "fixed", "NoFailure", ""},
 		"no-usage": {&scene{before: "128Mi", after: "512Mi"}, "deploy/web", "too-early", "NotMeasured", ""},
 		"job":      {&scene{before: "128Mi", after: "512Mi", usage: steady, job: true}, "job/web", "fixed", "Completed", ""},
@@ -232,6 +238,71 @@ func TestVerifyInterrupted(t *testing.T) {
 	}
 }
 
+// timedLines records when the scene's clock saw each line.
+type timedLines struct {
+	scene *scene
+	lines []string
+	times []time.Duration
+}
+
+func (w *timedLines) Write(line []byte) (int, error) {
+	w.scene.mu.Lock()
+	defer w.scene.mu.Unlock()
+	w.lines, w.times = append(w.lines, string(line)), append(w.times, w.scene.elapsed)
+	return len(line), nil
+}
+
+func TestVerifyProgressWithoutTerminal(t *testing.T) {
+	for name, c := range map[string]struct {
+		args []string
+		want []string
+	}{
+		"extended":  {nil, []string{"at most 1h:", "1 of 1 pod updated", "extended to 4m", "watched 0s of 4m"}},
+		"too short": {[]string{"--for=2m", "--rollout-timeout=1m"}, []string{"at most 3m:", "takes --for 4m", "watched 0s of 2m"}},
+	} {
+		s := &scene{before: "128Mi", after: "512Mi", oldRun: 2 * time.Minute, usage: steady}
+		log := &timedLines{scene: s}
+		s.errOut = log
+		_, _, _ = s.verify(t.Context(), t, append(c.args, "deploy/web")...)
+		text, last := strings.Join(log.lines, ""), time.Duration(0)
+		for _, want := range c.want {
+			if !strings.Contains(text, want) {
+				t.Errorf("%s: no %q in\n%s", name, want, text)
+			}
+		}
+		for _, at := range append(log.times, s.elapsed) {
+			if at-last > time.Minute {
+				t.Errorf("%s: silent from %s to %s:\n%s", name, last, at, text)
+			}
+			last = at
+		}
+	}
+}
+
+func TestVerifyEndsWhenItsReaderIsGone(t *testing.T) {
+	r, w := io.Pipe()
+	_ = r.Close()
+	s := &scene{before: "128Mi", after: "512Mi", usage: steady, errOut: w}
+	if out, _, err := s.verify(t.Context(), t, "deploy/web"); !errors.Is(err, errFinding) || s.elapsed > 10*time.Second {
+		t.Errorf("%v after %s: %s", err, s.elapsed, out)
+	}
+}
+
+func TestVerifyLeavesAManagedWorkloadToItsTool(t *testing.T) {
+	s := &scene{before: "512Mi", after: "128Mi", newRun: 5 * time.Second, usage: steady, at: func(_ time.Duration, files map[string][]byte) {
+		const helm = `"labels":{"app.kubernetes.io/managed-by":"Helm"},"annotations":{"meta.helm.sh/release-name":"web","meta.helm.sh/release-namespace":"shop"},`
+		files["cluster/deployments.json"] = bytes.Replace(files["cluster/deployments.json"], []byte(`"generation"`), []byte(helm+`"generation"`), 1)
+	}}
+	out, _, _ := s.verify(t.Context(), t, "deploy/web", "-o", "json")
+	var r report.Report
+	if err := json.Unmarshal([]byte(out), &r); err != nil || r.Answer.State != report.StateWorse {
+		t.Fatal(err, out)
+	}
+	if f := r.Answer.Fix; strings.Contains(f.Command, "kubectl") || len(f.Edits) != 1 || !strings.Contains(string(f.Edits[0].Patch), "512Mi") {
+		t.Errorf("%q, edits %v", f.Command, f.Edits)
+	}
+}
+
 func TestVerifyErrors(t *testing.T) {
 	for want, at := range map[string]func(time.Duration, map[string][]byte){
 		"deployment shop/web was deleted during the watch": func(elapsed time.Duration, files map[string][]byte) {
@@ -265,7 +336,7 @@ func TestVerifyOneMoment(t *testing.T) {
 			t.Errorf("%s: %s", pod, out)
 		}
 	}
-	if out, _ := run(t, ExitReport, "explain", "pod/oom", "--from", "demo", "-o", "jsonpath={.answer.fix.verify}"); strings.TrimSpace(out) != "kubectl noderes verify pod/oom -n shop" {
+	if out, _ := run(t, ExitReport, "explain", "pod/oom", "--from", "demo", "-o", "jsonpath={.answer.fix.verify}"); strings.TrimSpace(out) != "kubectl noderes verify pod/oom -n shop --for 3m" {
 		t.Errorf("the fix is verified by %q", out)
 	}
 }

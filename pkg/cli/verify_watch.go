@@ -186,7 +186,7 @@ func (w *watcher) report(p diagnose.WatchProgress) {
 		w.tell(w.watch.Of.String() + ": " + p.Text)
 	}
 	if changed && len(p.RunNow) > 0 {
-		w.tell(hinted + "to start a Job now, run: " + p.RunNow.String())
+		w.tell(hinted + "to start a Job now, run: " + w.cluster.command(p.RunNow))
 	}
 }
 

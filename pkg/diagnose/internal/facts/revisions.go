@@ -293,10 +293,5 @@ func (o *Workload) Revisions(s *snapshot.Snapshot) []Revision {
 	return all
 }
 
-// RequestsMoreThan reports whether the workload's pods request more of anything than those of a revision did.
-func (o *Workload) RequestsMoreThan(r *Revision) bool {
-	return Grows(&corev1.Pod{Spec: *r.Spec}, &corev1.Pod{Spec: o.Template.Spec})
-}
-
 // Workload is the one whose template the pod comes from, nil if its controller is of no built-in kind.
 func (c *Pod) Workload() *Workload { return WorkloadOf(c) }

@@ -123,7 +123,13 @@ func (v *Verdict) unchanged() bool {
 	if v.State == report.StateWorse {
 		return false
 	}
-	return v.before.sameTemplate || v.failedLongAfterChange() || (v.changeKnown && len(v.changes) == 0)
+	if v.before.sameTemplate || v.failedLongAfterChange() {
+		return true
+	}
+	if v.changeKnown {
+		return len(v.changes) == 0
+	}
+	return v.failed() && len(v.log.Jobs) > 1 // all have one template
 }
 
 // failedLongAfterChange reports whether a pod failed before the watch, and no change preceded the watch.

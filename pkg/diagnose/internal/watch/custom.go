@@ -20,8 +20,9 @@ func (l *Log) observeCustom(pods []corev1.Pod) error {
 	replaced := l.Rollout.Updated == 0 || slices.ContainsFunc(pods, func(pod corev1.Pod) bool {
 		return !slices.ContainsFunc(l.Pods, func(p Pod) bool { return p.UID == pod.UID })
 	})
-	if replaced && !l.closed && l.Now.Sub(l.Started) < l.RolloutTimeout {
+	if watching := l.Subject != "" && !l.closed; replaced && watching && l.Elapsed() < l.RolloutTimeout {
 		l.RolledOut = time.Time{}
+		l.beginRollout()
 	}
 	return nil
 }

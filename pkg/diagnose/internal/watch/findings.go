@@ -11,6 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/profile"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/cpulimit"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -184,6 +185,9 @@ func (v *Verdict) unexplained(c *facts.Pod) report.Finding {
 		look = v.log.Workload.Object
 	}
 	f.Remedies = []report.Remedy{{Summary: "Check its events for the cause.", Steps: change.Describe(look)}}
+	if v.Reason == Restarted && c != nil && c.Object.Name == v.Pod.Name {
+		f.Remedies = []report.Remedy{fix.LastLog(c, v.Container.Name, "Check the log for the cause of the exit.")}
+	}
 	if v.Reason == OutOfMemoryLogged {
 		f.Figures = []report.Figure{report.FigureMessage.Row(v.logged[0].Value)}
 		f.Remedies = []report.Remedy{{Summary: "Raise the program's own memory cap together with limits.memory, or reduce what it has to hold. The log shows which requests failed.",

@@ -35,9 +35,9 @@ func raised(watched time.Duration, held usage) *Log {
 	}
 	return &Log{
 		Ref: workload.Ref{Kind: workload.Deployment, Namespace: "shop", Name: "web"}, RolloutTimeout: 10 * time.Minute,
-		Started: start, RolledOut: start, Now: start.Add(watched), Rollout: facts.Rollout{Revision: "new", Wanted: 1, Updated: 1, Ready: 1, Done: true},
-		Workload: &facts.Workload{Template: &corev1.PodTemplateSpec{Spec: spec("512Mi")}}, Previous: &facts.Revision{Number: 1, Spec: new(spec("128Mi"))},
-		Pods: []Pod{{Name: "web-new", Revision: "new", Created: start, Live: true, Scheduled: true, Ran: true, Ready: true, Containers: []Container{k}}},
+		Started: start, RolloutStarted: start, Progressed: start, changed: start, RolledOut: start, Now: start.Add(watched), Rollout: facts.Rollout{Revision: "new", Wanted: 1, Updated: 1, Ready: 1, Done: true},
+		Workload: &facts.Workload{Template: &corev1.PodTemplateSpec{Spec: spec("512Mi")}}, Previous: &facts.Revision{Number: 1, Name: "old", Spec: new(spec("128Mi"))},
+		Pods: []Pod{{Name: "web-new", Revision: "new", Created: start, Live: true, WasLive: true, Scheduled: true, Ran: true, Ready: true, WasReady: true, Containers: []Container{k}}},
 	}
 }
 
@@ -45,7 +45,7 @@ type edit func(*Log)
 
 func oldPod(ends ...End) edit {
 	return func(l *Log) {
-		l.Pods = append(l.Pods, Pod{Name: "web-old", Revision: "old", Ran: true, Ready: len(ends) == 0, Ends: ends, Containers: []Container{{Name: "app", MemoryLimit: 128 * mi}}})
+		l.Pods = append(l.Pods, Pod{Name: "web-old", Revision: "old", WasLive: true, Ran: true, Ready: len(ends) == 0, Ends: ends, Containers: []Container{{Name: "app", MemoryLimit: 128 * mi}}})
 	}
 }
 
@@ -67,6 +67,8 @@ func previousLimit(name corev1.ResourceName, before, now string) edit {
 }
 
 var sameLimit = previousLimit(corev1.ResourceMemory, "512Mi", "512Mi")
+
+func newImage(l *Log) { l.Workload.Template.Spec.Containers[0].Image = "app:2" }
 
 func watchFor(d time.Duration) edit { return func(l *Log) { l.For = d } }
 
@@ -96,7 +98,7 @@ func notRolledOut(waiting string) edit {
 	return func(l *Log) {
 		l.RolledOut, l.Rollout.Done = time.Time{}, false
 		p := &l.Pods[0]
-		p.Ready, p.Ran, p.Waiting, p.Scheduled = false, false, waiting, waiting != corev1.PodReasonUnschedulable
+		p.Ready, p.WasReady, p.Ran, p.Waiting, p.Scheduled = false, false, false, waiting, waiting != corev1.PodReasonUnschedulable
 	}
 }
 
@@ -130,7 +132,7 @@ func TestVerdicts(t *testing.T) {
 		"--for is enough":                       {m, flat, []edit{killedAfter(5 * s), watchFor(m)}, fixed, NoFailure, true},
 		"--for is too short for a trend":        {10 * s, flat, []edit{watchFor(10 * s)}, early, TooShort, true},
 		"the old run is beyond the cap":         {30 * m, flat, []edit{killedAfter(6 * h)}, early, TooShort, true},
-		"interrupted":                           {2 * m, flat, []edit{func(l *Log) { l.Interrupted = true }}, early, TooShort, true},
+		"interrupted":                           {2 * m, flat, []edit{func(l *Log) { l.Interrupted = true }}, early, Interrupted, true},
 		"history stands in":                     {0, flat, []edit{killedAfter(6 * h), history(13*h, flat)}, fixed, NoFailure, true},
 		"history shows a leak":                  {0, flat, []edit{killedAfter(6 * h), history(13*h, func(s float64) float64 { return 20 + s/200 })}, failing, MemoryLeak, true},
 		"growth that levels off":                {6 * m, func(s float64) float64 { return min(10+s, 180) }, []edit{killedAfter(2 * m)}, fixed, NoFailure, true},
@@ -159,13 +161,17 @@ func TestVerdicts(t *testing.T) {
 		"thrashing goes on":                     {2 * m, flat, []edit{eachSample(func(s *Sample, at int64) { s.Total, s.StalledUsec = 511*mi, uint64(at)*400_000 })}, failing, Thrashing, true},
 		"page cache fills the limit":            {2 * m, flat, []edit{eachSample(func(s *Sample, at int64) { s.Total, s.StalledUsec = 511*mi, uint64(at)*1000 })}, fixed, NoFailure, true},
 		"killed at a lower limit":               {10 * s, flat, []edit{previousLimit(corev1.ResourceMemory, "1Gi", "512Mi"), ends(facts.ReasonOOMKilled, 5*s)}, worse, OOMKilled, true},
-		"a crash loop beside healthy old pods":  {10 * s, nil, []edit{sameLimit, notRolledOut(""), oldPod(), ends("Error", s)}, worse, Restarted, true},
-		"crashes much sooner":                   {10 * s, nil, []edit{sameLimit, killedAfter(10 * m), ends("Error", s)}, worse, Restarted, true},
-		"crashes as before":                     {10 * s, nil, []edit{sameLimit, killedAfter(2 * s), ends("Error", s)}, failing, Restarted, true},
+		"a crash loop beside healthy old pods":  {10 * s, nil, []edit{sameLimit, newImage, notRolledOut(""), oldPod(), ends("Error", s)}, worse, Restarted, true},
+		"a crash loop after a mere restart":     {10 * s, nil, []edit{sameLimit, notRolledOut(""), oldPod(), ends("Error", s)}, failing, Restarted, true},
+		"crashes much sooner":                   {10 * s, nil, []edit{sameLimit, newImage, notRolledOut(""), killedAfter(10 * m), ends("Error", s)}, worse, Restarted, true},
+		"crashes as before":                     {10 * s, nil, []edit{sameLimit, newImage, notRolledOut(""), killedAfter(2 * s), ends("Error", s)}, failing, Restarted, true},
 		"a rollout in progress":                 {30 * s, nil, []edit{notRolledOut(""), oldPod()}, early, RolloutIncomplete, false},
 		"unschedulable, a node may come":        {3 * m, nil, []edit{notRolledOut(corev1.PodReasonUnschedulable), oldPod()}, early, RolloutIncomplete, false},
 		"unschedulable for good":                {10 * m, nil, []edit{notRolledOut(corev1.PodReasonUnschedulable), killedAfter(m)}, worse, RolloutStuck, true},
-		"the image is not pulled":               {m, nil, []edit{notRolledOut("ImagePullBackOff"), sameLimit}, failing, RolloutStuck, true},
+		"the image is not pulled yet":           {m, nil, []edit{notRolledOut("ImagePullBackOff"), sameLimit}, early, RolloutIncomplete, false},
+		"the old image is not pulled":           {10 * m, nil, []edit{notRolledOut("ImagePullBackOff"), sameLimit}, failing, RolloutStuck, true},
+		"a start within the progress deadline":  {10 * m, nil, []edit{notRolledOut(""), func(l *Log) { l.Rollout.ProgressDeadline, l.RolloutLimit = h, h }}, early, RolloutIncomplete, false},
+		"a failure that took a week":            {day, flat, []edit{killedAfter(7 * day), watchFor(day)}, early, TooShort, true},
 		"a paused rollout":                      {m, nil, []edit{notRolledOut(""), func(l *Log) { l.Rollout.Held, l.Rollout.Revision = true, "" }}, early, RolloutIncomplete, true},
 		"a replica is missing at the end":       {2 * m, flat, []edit{func(l *Log) { l.Rollout.Done = false }}, early, RolloutIncomplete, false},
 		"a Job that runs":                       {10 * m, flat, []edit{func(l *Log) { l.Rollout.Batch = true }}, early, StillRunning, false},
@@ -218,10 +224,11 @@ func TestPeakOfFinishedContainer(t *testing.T) {
 		want       uint64
 		wantDemand bool
 	}{
-		"the pod's cgroup was read afterwards": {flat, 200 * mi, end, 200 * mi, true},
-		"never sampled, but the pod was":       {nil, 200 * mi, end, 200 * mi, true},
-		"flat until the end":                   {flat, 0, time.Time{}, 150 * mi, true},
-		"still growing at the last sample":     {func(s float64) float64 { return s }, 60 * mi, end.Add(-time.Second), 60 * mi, false},
+		"the pod's peak confirms it":       {flat, 155 * mi, end, 150 * mi, true},
+		"the pod's peak is higher":         {flat, 200 * mi, end, 150 * mi, false},
+		"never sampled, but the pod was":   {nil, 200 * mi, end, 0, false},
+		"flat until the end":               {flat, 0, time.Time{}, 150 * mi, true},
+		"still growing at the last sample": {func(s float64) float64 { return s }, 60 * mi, end.Add(-time.Second), 60 * mi, false},
 	} {
 		l := raised(time.Minute, c.held)
 		p := &l.Pods[0]

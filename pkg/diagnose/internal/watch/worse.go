@@ -33,6 +33,10 @@ func (v *Verdict) blame() {
 			v.State, v.suspects = report.StateWorse, append(v.suspects, d)
 		}
 	}
+	// A limit that explains the failure clears an image or a setting that changed with it.
+	if len(v.suspects) > 0 && v.suspects[0].Kind == facts.OfResources && !v.failsProbe() {
+		v.suspects = slices.DeleteFunc(v.suspects, func(d facts.Difference) bool { return d.Kind == facts.OfImage || d.Kind == facts.OfProgram })
+	}
 }
 
 // changedRecently reports whether the watch saw the old pods, or the template is less than a day old. For a CronJob it means that no Job
@@ -87,11 +91,20 @@ func (v *Verdict) keepsPodsOut(d facts.Difference) bool {
 	if v.Pod == nil {
 		return raised && v.log.Rollout.Refused != ""
 	}
-	return d.Kind == facts.OfPlacement || (raised && v.log.requestsMore())
+	return d.Kind == facts.OfPlacement || (raised && v.log.setsRequest(d))
 }
 
-func (l *Log) requestsMore() bool {
-	return l.Previous != nil && l.Workload.RequestsMoreThan(l.Previous)
+// setsRequest reports whether a field is a request, or a limit to which a missing request defaults.
+func (l *Log) setsRequest(d facts.Difference) bool {
+	if !d.Limit || l.Workload == nil {
+		return !d.Limit
+	}
+	k := facts.ContainerIn(&l.Workload.Template.Spec, d.Container)
+	if k == nil {
+		return false
+	}
+	_, hasRequest := k.Resources.Requests[d.Resource]
+	return !hasRequest
 }
 
 // limitIsTooLow reports whether a limit was lowered, and the container fails for lack of that resource.
@@ -112,7 +125,7 @@ func (v *Verdict) limitIsTooLow(d facts.Difference) bool {
 func (v *Verdict) failsProbe() bool {
 	const exitSIGTERM = 143
 	if v.end == nil {
-		return v.Reason == RolloutStuck && v.Pod.Ran
+		return v.Reason == RolloutStuck && v.Pod != nil && v.Pod.Ran
 	}
 	return !v.end.OOM() && (v.end.ExitCode == exits.SIGKILL || v.end.ExitCode == exitSIGTERM)
 }

@@ -181,7 +181,7 @@ func (c *cluster) snapshot(t *testing.T) *snapshot.Snapshot {
 			"involvedObject": object{"kind": "Pod", "namespace": "shop", "name": p.name, "uid": fmt.Sprint("pod-", p.id), "fieldPath": "spec.containers{app}"}})
 	}
 	for resource, items := range lists {
-		data, err := json.Marshal(object{"items": items})
+		data, err := json.Marshal(object{"kind": "List", "items": items})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -19,7 +19,7 @@ type situation struct {
 	kind workload.Kind
 	edit func(r *run, old, latest *template)
 	from time.Duration
-	// want is the state and the reason. title and command are checked if they are set; "-" is no command.
+	// want is the state and the reason. title and command are checked if they are set.
 	want, title, command string
 	unchanged            bool
 	// within bounds the length of the watch.
@@ -36,14 +36,14 @@ func (s situation) check(t *testing.T) {
 	}
 	r.start(3*r.templates[0].failsAfter + 10*time.Minute)
 	got := r.verify(t, s.from)
-	a, command := got.Answer, "-"
-	if a.Fix != nil && a.Fix.Command != "" {
+	a, command := got.Answer, ""
+	if a.Fix != nil {
 		command = a.Fix.Command
 	}
 	if verdict := a.State + " " + string(a.Reason); verdict != s.want || got.Verification.Unchanged != s.unchanged {
 		t.Errorf("%s, unchanged: %t; want %s", verdict, got.Verification.Unchanged, s.want)
 	}
-	if (s.command == "-") != (command == "-") && s.command != "" || !strings.Contains(command, s.command) {
+	if !strings.Contains(command, s.command) {
 		t.Errorf("the command is %s, want %s", command, s.command)
 	}
 	if s.title != "" && a.Title != s.title {
@@ -57,7 +57,7 @@ func (s situation) check(t *testing.T) {
 func TestSituations(t *testing.T) {
 	const m, h = time.Minute, time.Hour
 	deploy, sts, cron := workload.Deployment, workload.StatefulSet, workload.CronJob
-	slow := func(r *run, old, latest *template) { r.replicas, r.interval, latest.startup = 20, 3*tick, 7*tick }
+	slow := func(r *run, _, latest *template) { r.replicas, r.interval, latest.startup = 20, 3*tick, 7*tick }
 	logs := func(line string, at time.Duration) func(*run, *template, *template) {
 		return func(r *run, _, _ *template) {
 			r.log = func(time.Duration) string { return stamp(at) + " " + line + "\n" }
