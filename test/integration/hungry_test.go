@@ -28,6 +28,9 @@ var needed = resource.MustParse("300Mi")
 // noResize on a pod makes its status that of a kubelet without in-place resize.
 const noResize = "test.noderes.dev/no-resize"
 
+// slowStart on a pod keeps it Pending for two seconds.
+const slowStart = "test.noderes.dev/slow-start"
+
 func startHungry(t *testing.T) *hungry {
 	t.Helper()
 	programs, err := plane.Find("binaries")
@@ -80,6 +83,7 @@ func (h *hungry) syncPods(ctx context.Context) {
 		switch {
 		case pod.DeletionTimestamp != nil:
 			_ = pods.Delete(ctx, pod.Name, metav1.DeleteOptions{GracePeriodSeconds: ptr.To[int64](0), Preconditions: metav1.NewUIDPreconditions(string(pod.UID))})
+		case pod.Annotations[slowStart] != "" && time.Since(pod.CreationTimestamp.Time) < 2*time.Second:
 		case pod.Status.Phase == corev1.PodPending, pod.Status.Phase == corev1.PodRunning && isReady(pod) == killed:
 			setStatus(pod, killed)
 			_, _ = pods.UpdateStatus(ctx, pod, metav1.UpdateOptions{})

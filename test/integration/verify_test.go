@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"errors"
@@ -22,6 +23,7 @@ type verified struct {
 		State, Reason string
 		Fix           printedFix
 	}
+	Verification struct{ StartedAt, RolledOutAt time.Time }
 }
 
 func exitStatus(err error) int {
@@ -86,6 +88,59 @@ func TestVerifyAfterFix(t *testing.T) {
 	}
 }
 
+// Twenty healthy replicas roll out one at a time, for longer than the progress deadline. The controller never calls that stuck.
+func TestVerifySlowRollout(t *testing.T) {
+	const namespace, deadline = "slow", 15 * time.Second
+	h := startHungry(t)
+	spec := "replicas: 20, progressDeadlineSeconds: 15, strategy: {rollingUpdate: {maxSurge: 1, maxUnavailable: 0}},"
+	workload := strings.Replace(apps("Deployment", "", spec, `{requests: {memory: 64Mi}, limits: {memory: 512Mi}}`), "template: {metadata: {", `template: {metadata: {annotations: {`+slowStart+`: "yes"}, `, 1)
+	admin, _ := h.prepare(t, namespace, setUp{workload: workload, pods: 20})
+	admin.must(t, "kubectl set resources deploy/web --limits=memory=1Gi")
+	verify := func(flags ...string) verified {
+		out, errs, _ := h.noderes(t, admin.kubeconfig, append([]string{"verify", "deploy/web", "-n", namespace, "--for=2s", "--access=api", "-o", "json"}, flags...)...)
+		return mustJSON[verified](t, append(out, errs...))
+	}
+	if a := verify("--rollout-timeout=5s").Answer; a.State != "too-early" || a.Reason != "RolloutIncomplete" {
+		t.Errorf("at the timeout: %s, %s: %s", a.State, a.Reason, a.Fix.Command)
+	}
+	r := verify()
+	waited := r.Verification.RolledOutAt.Sub(r.Verification.StartedAt)
+	if t.Log("waited", waited); r.Answer.Reason != "TooShort" || waited < deadline {
+		t.Errorf("%s, %s after %s", r.Answer.State, r.Answer.Reason, waited)
+	}
+}
+
+// The only pod is deleted during the watch, and its replacement cannot be scheduled.
+func TestVerifyEndsWithoutRunningPod(t *testing.T) {
+	const namespace = "pending"
+	h := startHungry(t)
+	admin, _ := h.prepare(t, namespace, setUp{workload: apps("Deployment", "", "", `{limits: {memory: 512Mi}}`)})
+	admin.must(t, "kubectl cordon "+namespace)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
+	var out bytes.Buffer
+	cmd := exec.CommandContext(ctx, h.plugin, "verify", "deploy/web", "-n", namespace, "--for=15s", "--rollout-timeout=15s", "--access=api")
+	cmd.Env, cmd.Stdout = []string{"HOME=" + t.TempDir(), "KUBECONFIG=" + admin.kubeconfig}, &out
+	progress, err := cmd.StderrPipe()
+	if err == nil {
+		err = cmd.Start()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	deleted := false
+	for lines := bufio.NewScanner(progress); lines.Scan(); {
+		if t.Log(lines.Text()); !deleted && strings.Contains(lines.Text(), "no failure") {
+			deleted = true
+			admin.must(t, "kubectl delete pods --all --wait=false")
+		}
+	}
+	err = cmd.Wait()
+	if t.Log(out.String()); exitStatus(err) != 2 || !strings.HasPrefix(out.String(), "Too early") || !strings.Contains(out.String(), "Unschedulable") {
+		t.Errorf("%v, deleted the pod: %t", err, deleted)
+	}
+}
+
 // TestVerifyEnds: whatever ends a watch, the user is told why, and its debug pod is gone or is named with the command that deletes it.
 func TestVerifyEnds(t *testing.T) {
 	defer live.noLeftover(t)
@@ -99,7 +154,7 @@ func TestVerifyEnds(t *testing.T) {
 		"ctrl-c":  {func(_ *testing.T, _ terminal, cmd *exec.Cmd, _ *wire) { _ = cmd.Process.Signal(os.Interrupt) }, 2, "then interrupted"},
 		"lost":    {func(_ *testing.T, _ terminal, _ *exec.Cmd, w *wire) { w.cut() }, 1, "cannot connect to the API server"},
 		"stuck": {func(t *testing.T, l terminal, _ *exec.Cmd, _ *wire) {
-			l.must(t, "kubectl set image deploy/web app=missing:1")
+			l.must(t, `kubectl patch deploy/web -p '{"spec":{"progressDeadlineSeconds":2,"template":{"spec":{"containers":[{"name":"app","image":"missing:1"}]}}}}'`)
 		}, 2, "rollout undo deployment/web --to-revision=1"},
 		"forbidden": {func(t *testing.T, l terminal, _ *exec.Cmd, _ *wire) {
 			l.must(t, "kubectl delete rolebinding workloads")
@@ -117,7 +172,7 @@ func TestVerifyEnds(t *testing.T) {
 			w, kubeconfig := live.wire(t, user, 0)
 			var printed bytes.Buffer
 			cmd := exec.CommandContext(t.Context(), live.plugin, "verify", "deploy/web", "-n", namespace, "--node-pod-namespace", namespace,
-				"--for=50s", "--interval=1s", "--timeout=5s", "--rollout-timeout=4s", "--sample=0")
+				"--for=50s", "--interval=1s", "--timeout=5s", "--rollout-timeout=20s", "--sample=0")
 			cmd.Env, cmd.Stdout, cmd.Stderr = []string{"HOME=" + t.TempDir(), "KUBECONFIG=" + kubeconfig}, &printed, &printed
 			if err := cmd.Start(); err != nil {
 				t.Fatal(err)

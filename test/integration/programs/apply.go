@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"time"
 
@@ -17,6 +18,7 @@ const rollout = 2 * time.Minute
 
 // apply makes a fix as printed, waits for the pod that has it, and reports whether there is one.
 func (t *trial) apply(ctx context.Context, f fix) (bool, error) {
+	t.watchFor = forFlag.FindString(f.Verify)
 	if f.forNextJob() {
 		return true, t.runAgain(ctx, f.Edits[0].Patch)
 	}
@@ -28,9 +30,14 @@ func (t *trial) apply(ctx context.Context, f fix) (bool, error) {
 		t.notef("the command failed: %v", err)
 		return false, ctx.Err()
 	}
+	if len(f.Settings) == 0 { // otherwise the run has to wait for the image
+		if err := t.lab.startRun(ctx, t.incident); err != nil {
+			return false, err
+		}
+	}
 	t.since = time.Time{}
 	switch {
-	case f.script() == "":
+	case f.script() == "", t.kind == cronJob && len(f.Settings) > 0:
 	case f.keepsPod(t.name):
 		t.since = time.Now()
 	case t.awaitReplacement(ctx) != nil:
@@ -53,7 +60,7 @@ func (t *trial) setMemory(ctx context.Context, size string) error {
 	if _, err := t.lab.shell(ctx, nil, script); err != nil {
 		return err
 	}
-	t.since = time.Time{}
+	t.since, t.watchFor = time.Time{}, ""
 	return t.awaitReplacement(ctx)
 }
 
@@ -85,7 +92,7 @@ func (t *trial) rebuild(ctx context.Context, settings []setting) error {
 func (t *trial) ship(ctx context.Context, image string) error {
 	if t.kind != job {
 		_, err := t.lab.shell(ctx, nil, fmt.Sprintf("kubectl -n %s set image %s %s=%s", namespace, t.workload(), appContainer, image))
-		return err
+		return errors.Join(err, t.lab.startRun(ctx, t.incident))
 	}
 	template := t.template()
 	appOf(&template.Spec).Image = image

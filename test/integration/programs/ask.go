@@ -43,9 +43,9 @@ type report struct {
 }
 
 type fix struct {
-	Command  string
-	Settings []setting
-	Edits    []struct {
+	Command, Verify string
+	Settings        []setting
+	Edits           []struct {
 		Kind, Name, Subresource string
 		Patch                   json.RawMessage
 	}
@@ -80,6 +80,8 @@ func (r report) sizingAdvice() []fix {
 	return advice
 }
 
+var forFlag = regexp.MustCompile(`--for \w+`)
+
 var rollback = regexp.MustCompile(`^kubectl -n ` + namespace + ` rollout undo [a-z0-9/-]+ --to-revision=\d+$`)
 
 // script is the command if it edits the cluster or rolls a workload back. Any other, such as ssh to the node's name, would reach beyond the lab and is never run.
@@ -109,7 +111,13 @@ func (f fix) keepsPod(workload string) bool {
 
 // workload is the owner of the current pod, as TYPE/NAME.
 func (t *trial) workload() string {
-	return t.kind.String() + "/" + cmp.Or(t.pod.Labels[batchv1.JobNameLabel], t.name)
+	switch t.kind {
+	case job:
+		return "job/" + t.pod.Labels[batchv1.JobNameLabel]
+	case barePod:
+		return "pod/" + t.pod.Name
+	}
+	return t.kind.String() + "/" + t.name
 }
 
 // ask explains the current pod with the plugin's defaults.
@@ -117,9 +125,19 @@ func (t *trial) ask(ctx context.Context, label string) (report, error) {
 	return t.question(ctx, label, []string{"explain", "pod", t.pod.Name}, "--timeout=5m")
 }
 
-// verify asks whether the last change of the workload worked.
+// verify asks whether the last change of the workload worked, for as long as its fix printed. If the answer is to watch longer, it does
+// that once.
 func (t *trial) verify(ctx context.Context, label string) (report, error) {
-	return t.question(ctx, label, []string{"verify", t.workload()}, strings.Fields(*verifyFlags)...)
+	watch := func(label, duration string) (report, error) {
+		return t.question(ctx, label, []string{"verify", t.workload()}, strings.Fields(duration+" "+*verifyFlags)...)
+	}
+	r, err := watch(label, t.watchFor)
+	longer := forFlag.FindString(r.Answer.Fix.Command)
+	if err != nil || r.Answer.State != stateTooEarly || longer == "" {
+		return r, err
+	}
+	t.notef("verify asks for %s: %s", longer, r.Answer.Reason)
+	return watch(label+"-longer", longer)
 }
 
 // question runs a command live, saves its bundle and screen as NAME.LABEL, and reads the report from the bundle.

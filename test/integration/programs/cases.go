@@ -18,8 +18,7 @@ var cases = []incident{
 	},
 	{
 		name: "unpack", memory: "64Mi", init: true,
-		// A frame with a window of 128 MiB, and 1,200 blocks that each repeat one byte 128 Ki times.
-		entrypoint: entrypoint{program: `perl -e 'print "\x28\xb5\x2f\xfd\0\x88", "\x02\0\x10z" x 1199, "\x03\0\x10z"' | zstd -dc > /dev/null && echo steady`},
+		entrypoint: entrypoint{program: unpackLargeWindow},
 		cause:      demand, cheapest: "140Mi",
 		truth: "906: an init container unpacks an archive with a window of 128 MiB. Cure: 140Mi for it.",
 	},

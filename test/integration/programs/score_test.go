@@ -97,7 +97,7 @@ func TestTargets(t *testing.T) {
 
 func TestEveryIncidentHasItsTruth(t *testing.T) {
 	names := map[string]bool{}
-	for _, in := range slices.Concat(known, healthy, holdout, cases, fresh) {
+	for _, in := range slices.Concat(known, healthy, holdout, cases, fresh, kinds) {
 		if names[in.name] || in.truth == "" || in.healthy != (in.cause == 0) || !in.healthy && evidenceOf[in.cause] == nil {
 			t.Errorf("%s: a repeated name, or no truth or cause", in.name)
 		}

@@ -24,7 +24,9 @@ type trial struct {
 	since   time.Time   // of the last change, if the pod outlived it
 	lastLog time.Time
 	version int // of the image, less one
-	result  result
+	// watchFor is the --for of the verify command that the last fix printed.
+	watchFor string
+	result   result
 }
 
 func (t *trial) notef(format string, args ...any) {
@@ -284,7 +286,7 @@ func (t *trial) awaitRetry(ctx context.Context) {
 	_ = t.await(ctx, 3*time.Minute, "", func(ctx context.Context) bool { // if it takes longer, the user asks anyway
 		status := appStatus(t.pod)
 		switch {
-		case t.kind == job:
+		case t.kind.isBatch():
 			j, err := t.lab.client.BatchV1().Jobs(namespace).Get(ctx, t.pod.Labels[batchv1.JobNameLabel], metav1.GetOptions{})
 			return err == nil && slices.ContainsFunc(j.Status.Conditions, func(c batchv1.JobCondition) bool { return c.Type == batchv1.JobFailed })
 		case status.State.Running == nil:

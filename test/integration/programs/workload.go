@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -28,9 +29,16 @@ const (
 	deployment kind = iota
 	statefulSet
 	job
+	// cronJob is suspended: the lab starts each Job. barePod has no controller, so a fix resizes it in place.
+	cronJob
+	barePod
 )
 
-func (k kind) String() string { return [...]string{"deployment", "statefulset", "job"}[k] }
+func (k kind) String() string {
+	return [...]string{"deployment", "statefulset", "job", "cronjob", "pod"}[k]
+}
+
+func (k kind) isBatch() bool { return k == job || k == cronJob }
 
 // An incident is a workload with a known cause of failure, or a healthy one.
 type incident struct {
@@ -145,7 +153,25 @@ func (l *lab) deploy(ctx context.Context, in incident) (err error) {
 			&appsv1.StatefulSet{ObjectMeta: meta, Spec: appsv1.StatefulSetSpec{Selector: selector, Template: template}}, metav1.CreateOptions{})
 	case job:
 		err = l.createJob(ctx, in.name, template)
+	case cronJob:
+		template.Spec.RestartPolicy = corev1.RestartPolicyNever
+		jobs := batchv1.JobTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}, Spec: batchv1.JobSpec{BackoffLimit: new(int32(0)), Template: template}}
+		spec := batchv1.CronJobSpec{Schedule: "@daily", Suspend: new(true), JobTemplate: jobs}
+		if _, err = l.client.BatchV1().CronJobs(namespace).Create(ctx, &batchv1.CronJob{ObjectMeta: meta, Spec: spec}, metav1.CreateOptions{}); err == nil {
+			err = l.startRun(ctx, in)
+		}
+	case barePod:
+		_, err = l.client.CoreV1().Pods(namespace).Create(ctx, &corev1.Pod{ObjectMeta: meta, Spec: template.Spec}, metav1.CreateOptions{})
 	}
+	return err
+}
+
+// startRun starts a Job of a CronJob with the command that verify prints. It does nothing for another kind.
+func (l *lab) startRun(ctx context.Context, in incident) error {
+	if in.kind != cronJob {
+		return nil
+	}
+	_, err := l.shell(ctx, nil, fmt.Sprintf("kubectl -n %s create job %s-%d --from=cronjob/%[2]s", namespace, in.name, time.Now().Unix()))
 	return err
 }
 
@@ -166,9 +192,13 @@ func (l *lab) remove(ctx context.Context, in incident) error {
 		err = l.remove(ctx, *in.neighbor)
 	}
 	cascade := metav1.DeleteOptions{PropagationPolicy: new(metav1.DeletePropagationBackground)}
+	if in.kind == barePod {
+		err = errors.Join(err, l.client.CoreV1().Pods(namespace).DeleteCollection(ctx, cascade, in.selector()))
+	}
 	return errors.Join(err,
 		l.client.AppsV1().Deployments(namespace).DeleteCollection(ctx, cascade, in.selector()),
 		l.client.AppsV1().StatefulSets(namespace).DeleteCollection(ctx, cascade, in.selector()),
+		l.client.BatchV1().CronJobs(namespace).DeleteCollection(ctx, cascade, in.selector()),
 		l.client.BatchV1().Jobs(namespace).DeleteCollection(ctx, cascade, in.selector()),
 		until(ctx, func(ctx context.Context) (bool, error) {
 			pods, err := l.client.CoreV1().Pods(namespace).List(ctx, in.selector())

@@ -145,9 +145,9 @@ func (v *Verdict) changeFigure() []report.Figure {
 	const maxNamed = 3
 	switch {
 	case v.unchanged() && (v.before.failure != nil || v.failed()):
-		return []report.Figure{{Name: "changed", Text: "nothing: resources, images and settings are those that failed"}}
+		return []report.Figure{{Name: "applied", Text: "no change: resources, images and settings are those that failed"}}
 	case v.unchanged():
-		return []report.Figure{{Name: "changed", Text: "nothing: resources, images and settings are those of the previous revision"}}
+		return []report.Figure{{Name: "applied", Text: "no change: resources, images and settings are those of the previous revision"}}
 	case len(v.changes) == 0:
 		return nil
 	}
@@ -166,7 +166,7 @@ func (v *Verdict) changeFigure() []report.Figure {
 	if more := len(v.changes) - maxNamed; more > 0 {
 		parts = append(parts, check.Plural(more, "more field"))
 	}
-	return []report.Figure{{Name: "changed", Text: strings.Join(parts, ", ")}}
+	return []report.Figure{{Name: "applied", Text: strings.Join(parts, ", ")}}
 }
 
 // shortValue is an amount, or an image without its registry and path.

@@ -21,7 +21,8 @@ var pullErrors = []string{"ErrImagePull", "ImagePullBackOff", "InvalidImageName"
 // undo a fix that may have been too small.
 func (v *Verdict) blame() {
 	v.State, v.suspects = report.StateFailing, nil
-	if !v.log.changedRecently() || v.oldPodsFailAlike() {
+	ofOldPod := v.Pod != nil && v.Pod.Revision != v.log.Rollout.Revision
+	if ofOldPod || !v.log.changedRecently() || v.oldPodsFailAlike() {
 		return
 	}
 	for _, d := range v.changes {
@@ -116,7 +117,8 @@ func (v *Verdict) limitIsTooLow(d facts.Difference) bool {
 	case corev1.ResourceMemory:
 		return v.lacksMemory || slices.Contains([]report.Reason{OOMKilled, ProcessOOMKilled, Thrashing, OutOfMemoryLogged}, v.Reason)
 	case corev1.ResourceCPU:
-		return v.lacksCPU || v.Reason == Throttled || (v.failsProbe() && v.before.stillHealthy())
+		slowerThanOldPods := v.failsProbe() && v.before.stillHealthy()
+		return v.lacksCPU || v.Reason == Throttled || slowerThanOldPods
 	}
 	return false
 }
