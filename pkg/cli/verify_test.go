@@ -11,6 +11,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -164,6 +165,9 @@ func (s *scene) verify(ctx context.Context, t *testing.T, args ...string) (out, 
 
 func steady(float64) float64 { return 150 }
 
+// connectionFlag is all that a live report and that of its bundle differ in.
+var connectionFlag = regexp.MustCompile(` --(kubeconfig|context) [^ "]+`)
+
 func TestVerify(t *testing.T) {
 	leak := func(age float64) float64 { return 10 + age }
 	for name, c := range map[string]struct {
@@ -189,6 +193,7 @@ func TestVerify(t *testing.T) {
 			if c.state == report.StateFixed {
 				status = ExitReport
 			}
+			live = connectionFlag.ReplaceAllString(live, "")
 			var r report.Report
 			if json.Unmarshal([]byte(live), &r) != nil || errOut != "" || (err == nil) != (status == ExitReport) || c.scene.writes > 0 {
 				t.Fatalf("%v, %d writes: %s%s", err, c.scene.writes, errOut, live)
@@ -206,7 +211,7 @@ func TestVerify(t *testing.T) {
 			}
 			page := filepath.Join(t.TempDir(), "report.html")
 			write(t, page, from("html", bundle))
-			if from("json", bundle) != live || from("json", page) != live {
+			if fromBundle := from("json", bundle); connectionFlag.ReplaceAllString(fromBundle, "") != live || from("json", page) != fromBundle {
 				t.Error("the bundle or the page gives another report")
 			}
 			for _, format := range []string{"wide", "markdown", "junit", "yaml"} {
