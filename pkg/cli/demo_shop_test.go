@@ -122,8 +122,8 @@ func TestShopIsVerified(t *testing.T) {
 		if k.Source != "cgroup" || k.Restarts != 0 || k.Growth != "flat" || *k.PeakBytes >= k.LimitBytes || k.Throttled != nil && *k.Throttled > 0.01 {
 			t.Errorf("%s: %+v", name, k)
 		}
-		// Only the fix of a CPU limit leads with throttling, and only a crash has a time to failure.
-		if throttling := name == "search"; (r.Answer.Figures[0].Name == "throttled") != throttling || (v.FailedAfterSeconds == nil) != throttling {
+		// Only the fix of a CPU limit shows throttling below what was applied, and only a crash has a time to failure.
+		if throttling := name == "search"; (r.Answer.Figures[1].Name == "throttled") != throttling || (v.FailedAfterSeconds == nil) != throttling {
 			t.Errorf("%s: figures %+v, failed after %v", name, r.Answer.Figures, v.FailedAfterSeconds)
 		}
 	}
