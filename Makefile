@@ -23,6 +23,8 @@ RUN ?=
 INCIDENTS ?= known,healthy
 BUNDLES ?=
 PROGRAMS_FLAGS ?=
+# Where `make programs-test` keeps the programs that it starts.
+PROGRAMS_DIR ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/kubectl-noderes/programs
 SWEEPS := ^Test(AnswersFitOneScreen|Growth|KubeletsReadingStandsIn|LessEvidenceNeverFlipsTheVerdict|LiveRunsFindWhatBundlesTell|RecordedCasesValidate|ScanOfKills|Sweep.*|WhatIfOnEveryNode)$$
 STATICCHECK ?= honnef.co/go/tools/cmd/staticcheck@v0.8.1
 GOLANGCI_LINT ?= github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
@@ -41,7 +43,7 @@ CLI := github.com/noderes/kubectl-noderes/pkg/cli
 LDFLAGS := -s -w -X $(CLI).version=$(VERSION) -X $(CLI).commit=$(COMMIT) -X $(CLI).date=$(DATE)
 
 .DEFAULT_GOAL := build
-.PHONY: demo build test conformance conformance-build conformance-all conformance-karpenter conformance-karpenter-build conformance-plan bench-karpenter integration integration-build integration-karpenter integration-karpenter-build integration-history integration-history-build integration-victoria e2e e2e-build e2e-programs page-test page-test-build lint fmt vet staticcheck golangci-lint bench bench-reader bench-growth bench-plan bench-from bench-scale fuzz update-golden generate record-demo dist publish krew krew-test check-api check-workflows bench-startup sweeps race clean
+.PHONY: demo build test conformance conformance-build conformance-all conformance-karpenter conformance-karpenter-build conformance-plan bench-karpenter integration integration-build integration-karpenter integration-karpenter-build integration-history integration-history-build integration-victoria e2e e2e-build e2e-programs programs-test programs-test-build page-test page-test-build lint fmt vet staticcheck golangci-lint bench bench-reader bench-growth bench-plan bench-from bench-scale fuzz update-golden generate record-demo dist publish krew krew-test check-api check-workflows bench-startup sweeps race clean
 
 ## demo: build, then explain two recorded Deployments, verify a fix, and explain a rejected pod and a NodePool
 demo:
@@ -149,6 +151,13 @@ e2e-build:
 ## e2e-programs: real programs fail on an emulated node, and the printed fix must cure them; installs what it needs, and takes about an hour
 e2e-programs:
 	cd test/integration && $(GO) test ./programs && $(GO) run ./programs -incidents '$(INCIDENTS)' -bundles '$(abspath $(BUNDLES))' $(PROGRAMS_FLAGS)
+
+## programs-test: real programs are started with the values that fixes advise, and asked for the result; RUN=Redis picks rows
+programs-test: programs-test-build
+	$(GO) test ./pkg/internal/program -tags programs -count=1 -timeout 20m -v -run 'TestRealPrograms/$(RUN)' -programs '$(PROGRAMS_DIR)'
+
+programs-test-build:
+	hack/install-programs '$(PROGRAMS_DIR)'
 
 ## page-test: the HTML pages in Chromium, found on PATH, judged by axe-core too
 page-test: page-test-build
