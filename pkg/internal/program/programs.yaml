@@ -1,23 +1,26 @@
 # One row for each runtime or program. The fields are those of Runtime and Setting in runtime.go, and of Sizer in sizer.go.
 # The settings and options are also the allowlist for command lines and environment variables, except those of form Key,
 # and for the files in mounted ConfigMaps. A row without `verified` is unchecked: a fix names its setting, but gives no value.
+# `Run` needs a trial in testdata/trials.yaml, and `Checked` a `source`.
 # After a change, `go test ./pkg/internal/program -update` rewrites docs/reference/programs.md.
 
 # The row without a name has the settings that several programs share.
-- settings:
-  - {name: --workers, role: Workers, verified: Checked, programs: [gunicorn, uvicorn, hypercorn, puma], short: {gunicorn: -w, hypercorn: -w, puma: -w}}
-  - {name: --processes, role: Workers, programs: [uwsgi], short: {uwsgi: -p}}
-  - {name: --concurrency, role: Workers, verified: Checked, programs: [celery, celeryd], short: {celery: -c}}
-  - {name: --jobs, role: Workers, programs: [make, cargo], short: {make: -j, cargo: -j}}
-  - {name: WEB_CONCURRENCY, role: Workers, verified: Checked, form: Variable}
+- source: the thread pools of Tokio and Rayon
+  settings:
+  - {name: --workers, role: Workers, verified: Run, programs: [gunicorn, uvicorn, hypercorn, puma], short: {gunicorn: -w, hypercorn: -w, puma: -w}}
+  - {name: --processes, role: Workers, verified: Run, programs: [uwsgi], short: {uwsgi: -p}}
+  - {name: --concurrency, role: Workers, verified: Run, programs: [celery, celeryd], short: {celery: -c}}
+  - {name: --jobs, role: Workers, verified: Run, programs: [make, cargo], short: {make: -j, cargo: -j}}
+  - {name: WEB_CONCURRENCY, role: Workers, verified: Run, form: Variable}
   - {name: --threads, role: Threads, short: {xz: -T, zstd: -T, memcached: -t}}
-  - {name: TOKIO_WORKER_THREADS, role: Threads, form: Variable, computes: true}
-  - {name: RAYON_NUM_THREADS, role: Threads, form: Variable, computes: true}
+  - {name: TOKIO_WORKER_THREADS, role: Threads, verified: Checked, form: Variable, computes: true}
+  - {name: RAYON_NUM_THREADS, role: Threads, verified: Checked, form: Variable, computes: true}
 
 # Languages and their runtimes
 
 - name: JVM
-  verified: Checked
+  verified: Run
+  source: the start scripts of Jetty's image, Cassandra and Keycloak
   programs: [java]
   language: true
   images: ["*openjdk", "*java", "*jdk", "*jre", "*temurin", corretto, amazoncorretto, ibm-semeru-runtimes, sapmachine, jetty, wildfly, jenkins]
@@ -32,40 +35,40 @@
     valueOptions: [-cp, -classpath, --class-path, -p, --module-path, --upgrade-module-path, --add-modules, --limit-modules, --add-exports,
       --add-opens, --add-reads, --patch-module, --enable-native-access, --source]
   options:
-  - {name: JAVA_TOOL_OPTIONS, verified: Run, logged: JVMOptionsPickedUp}
-  - {name: JDK_JAVA_OPTIONS, verified: Run}
-  - {name: JAVA_OPTS, script: true, verified: Run}
-  - {name: JAVA_OPTIONS, script: true, verified: Run}
-  - {name: JVM_OPTS, script: true, verified: Run}
-  - {name: CATALINA_OPTS, script: true, verified: Unchecked}
-  - {name: JAVA_OPTS_APPEND, script: true}
-  - {name: _JAVA_OPTIONS, overrides: true, verified: Run, logged: JVMOverridePickedUp}
+  - {name: JAVA_TOOL_OPTIONS, logged: JVMOptionsPickedUp}
+  - {name: JDK_JAVA_OPTIONS}
+  - {name: JAVA_OPTS, script: true}
+  - {name: JAVA_OPTIONS, script: true, verified: Checked}
+  - {name: JVM_OPTS, script: true, verified: Checked}
+  - {name: CATALINA_OPTS, script: true}
+  - {name: JAVA_OPTS_APPEND, script: true, verified: Checked}
+  - {name: _JAVA_OPTIONS, overrides: true, logged: JVMOverridePickedUp}
   settings:
-  - {name: -Xmx, role: HeapMax, form: Joined, unit: 1, suffix: m, minimum: 2Mi, companions: [-Xms], verified: Run}
+  - {name: -Xmx, role: HeapMax, form: Joined, unit: 1, suffix: m, minimum: 2Mi, companions: [-Xms]}
   - {name: "-XX:MaxHeapSize", role: HeapMax, form: Assigned, unit: 1, suffix: m}
   - {name: "-XX:MaxRAMPercentage", role: HeapPercent, form: Assigned}
   - {name: "-XX:MaxRAMFraction", role: HeapFraction, form: Assigned}
   - {name: "-XX:MinRAMPercentage", role: SmallHeapPercent, form: Assigned}
-  - {name: -Xms, role: HeapInitial, form: Joined, unit: 1, suffix: m, verified: Run}
+  - {name: -Xms, role: HeapInitial, form: Joined, unit: 1, suffix: m}
   - {name: "-XX:InitialHeapSize", role: HeapInitial, form: Assigned, unit: 1, suffix: m}
   - {name: "-XX:InitialRAMPercentage", role: HeapInitialPercent, form: Assigned}
   - {name: -Xmn, role: YoungHeap, form: Joined, unit: 1, suffix: m}
   - {name: -Xss, role: Stack, form: Joined, unit: 1, suffix: m}
   - {name: "-XX:MaxRAM", role: VisibleMemory, form: Assigned, unit: 1, suffix: m}
-  - {name: "-XX:MaxDirectMemorySize", role: DirectMemory, form: Assigned, unit: 1, suffix: m, verified: Run}
-  - {name: "-XX:MaxMetaspaceSize", role: Metaspace, form: Assigned, unit: 1, suffix: m, verified: Run}
+  - {name: "-XX:MaxDirectMemorySize", role: DirectMemory, form: Assigned, unit: 1, suffix: m}
+  - {name: "-XX:MaxMetaspaceSize", role: Metaspace, form: Assigned, unit: 1, suffix: m}
   - {name: "-XX:ReservedCodeCacheSize", role: CodeCache, form: Assigned, unit: 1, suffix: m}
   - {name: "-XX:+AlwaysPreTouch", role: PreTouch, form: Switch}
   - {name: "-XX:-UseContainerSupport", role: IgnoresLimits, form: Switch}
   - {name: "-XX:ActiveProcessorCount", role: CPUs, form: Assigned}
   - {name: "-XX:ParallelGCThreads", role: GCThreads, form: Assigned}
-  - {name: HEAP_SIZE, role: HeapMax, form: Variable, unit: 1, suffix: m, script: true}
-  - {name: JVM_HEAP_SIZE, role: HeapMax, form: Variable, unit: 1, suffix: m, script: true}
+  - {name: HEAP_SIZE, role: HeapMax, verified: Unchecked, form: Variable, unit: 1, suffix: m, script: true}
+  - {name: JVM_HEAP_SIZE, role: HeapMax, verified: Unchecked, form: Variable, unit: 1, suffix: m, script: true}
   memory: {name: -Xmx, follows: Limit, default: 25%}
   cpu: {name: "-XX:ActiveProcessorCount", follows: Limit, how: "shrink the application's thread pools (-XX:ActiveProcessorCount sizes only the default ones)"}
 
 - name: Go
-  verified: Checked
+  verified: Run
   language: true
   images: [golang]
   offHeap: C libraries, memory-mapped files and tmpfs
@@ -73,14 +76,14 @@
   versions: "GOMEMLIMIT: 1.19 or later. GOMAXPROCS follows the CPU limit, with a minimum of 2, only if go.mod says 1.25 or later"
   docs: https://pkg.go.dev/runtime#hdr-Environment_Variables
   settings:
-  - {name: GOMEMLIMIT, role: HeapMax, form: Variable, unit: 1, suffix: MiB, suffixes: [B, KiB, MiB, GiB, TiB], words: ["off"], verified: Run}
+  - {name: GOMEMLIMIT, role: HeapMax, form: Variable, unit: 1, suffix: MiB, suffixes: [B, KiB, MiB, GiB, TiB], words: ["off"]}
   - {name: GOGC, role: GCPercent, form: Variable, words: ["off"]}
-  - {name: GOMAXPROCS, role: CPUs, form: Variable, computes: true, verified: Run}
+  - {name: GOMAXPROCS, role: CPUs, form: Variable, computes: true}
   memory: {name: GOMEMLIMIT, follows: Unbounded}
   cpu: {name: GOMAXPROCS, follows: NodeCPUs}
 
 - name: Node.js
-  verified: Checked
+  verified: Run
   language: true
   images: [node, nodejs]
   programs: [node, nodejs, node-MainThread, MainThread, next-server]
@@ -97,9 +100,9 @@
       --report-signal, --heapsnapshot-signal, --heapsnapshot-near-heap-limit, --heap-prof-dir, --cpu-prof-dir, --icu-data-dir,
       --openssl-config, --tls-cipher-list, --v8-pool-size, --allow-fs-read, --allow-fs-write, --watch-path]
   options:
-  - {name: NODE_OPTIONS, verified: Run}
+  - {name: NODE_OPTIONS}
   settings:
-  - {name: --max-old-space-size, role: HeapMax, form: Assigned, unit: 1Mi, aliases: [--max_old_space_size], verified: Run}
+  - {name: --max-old-space-size, role: HeapMax, form: Assigned, unit: 1Mi, aliases: [--max_old_space_size]}
   - {name: --max-old-space-size-percentage, role: HeapPercent, form: Assigned}
   - {name: --max-semi-space-size, role: YoungHeap, form: Assigned, unit: 1Mi, aliases: [--max_semi_space_size]}
   - {name: UV_THREADPOOL_SIZE, role: Threads, form: Variable}
@@ -107,6 +110,7 @@
   cpu: {name: UV_THREADPOOL_SIZE, follows: Fixed, default: "4", how: run fewer worker processes or lower UV_THREADPOOL_SIZE}
 
 - name: .NET
+  verified: Run
   programs: [dotnet]
   heapPercent: 75
   offHeap: compiled code, thread stacks and native libraries
@@ -122,6 +126,7 @@
   cpu: {name: DOTNET_PROCESSOR_COUNT, follows: Limit}
 
 - name: Python
+  verified: Run
   language: true
   images: [python]
   programs: [python, hypercorn]
@@ -136,6 +141,7 @@
   cpu: {name: OMP_NUM_THREADS, follows: NodeCPUs, how: "run fewer processes, or set OMP_NUM_THREADS=VALUE for native libraries"}
 
 - name: Ruby
+  verified: Run
   language: true
   images: [ruby]
   programs: [ruby, unicorn]
@@ -145,7 +151,7 @@
   docs: https://guides.rubyonrails.org/tuning_performance_for_deployment.html
 
 - name: PHP
-  verified: Checked
+  verified: Run
   language: true
   images: [php]
   programs: [php]
@@ -158,14 +164,16 @@
   memory: {name: memory_limit, follows: Fixed, default: 128M, share: 75}
 
 - name: Erlang VM
+  verified: Run
   programs: [beam.smp]
   images: [erlang, elixir]
   versions: follows the CPU limit since OTP 23
   docs: https://www.erlang.org/doc/apps/erts/erl_cmd.html
-  atStart: {name: ERL_MAX_PORTS, role: Connections, form: Variable, atCap: Waits, follows: OpenFiles, count: 65536}
+  atStart: {name: ERL_MAX_PORTS, role: Connections, form: Variable, atCap: Refuses, follows: OpenFiles, count: 65536}
   cpu: {name: +S, role: Threads, form: Key, follows: Limit, default: a scheduler for each CPU, how: "set '+S VALUE:VALUE' in ERL_FLAGS"}
 
 - name: OpenMP
+  verified: Run
   versions: "all versions of libgomp and OpenBLAS: one thread for each CPU by default"
   docs: https://gcc.gnu.org/onlinedocs/libgomp/OMP_005fNUM_005fTHREADS.html
   settings:
@@ -177,7 +185,7 @@
 # Databases and search
 
 - name: PostgreSQL
-  verified: Checked
+  verified: Run
   images: ["*postgres", "*postgresql", "*timescaledb", "*postgis", spilo]
   programs: [postgres, postmaster]
   bounded: true
@@ -199,25 +207,28 @@
   cpu: {name: max_parallel_workers_per_gather, follows: Fixed, default: "2"}
 
 - name: MySQL
-  verified: Checked
+  verified: Run
+  source: docker-library/mysql issue 579
   images: ["*mysql", percona]
   programs: [mysqld]
   bounded: true
   file: {name: my.cnf, syntax: NAME = VALUE}
+  versions: it rounds the buffer pool up to a multiple of 128M, and in 8.0 to a multiple of 1G above 1G
   docs: https://dev.mysql.com/doc/refman/8.4/en/innodb-parameters.html#sysvar_innodb_buffer_pool_size
   settings:
   - {name: --innodb-buffer-pool-size, key: innodb_buffer_pool_size, role: CacheMax, atCap: Evicts, unit: 1, suffix: M, minimum: 5Mi, aliases: [--innodb_buffer_pool_size]}
-  memory: {name: --innodb-buffer-pool-size, follows: Fixed, default: 128M, share: 50}
-  atStart: {name: nofile, role: Connections, form: Key, atCap: Waits, follows: OpenFiles, until: "8", count: 65536, how: "run 'ulimit -n VALUE' before the entrypoint"}
+  memory: {name: --innodb-buffer-pool-size, follows: Fixed, default: 128M, share: 50, steps: [1Gi, 128Mi]}
+  atStart: {name: nofile, role: Connections, verified: Checked, form: Key, atCap: Waits, follows: OpenFiles, until: "8", count: 65536, how: "run 'ulimit -n VALUE' before the entrypoint"}
 
 - name: MariaDB
-  verified: Checked
+  verified: Run
   runsOn: MySQL
   programs: [mariadbd]
   images: ["*mariadb"]
   docs: https://mariadb.com/kb/en/innodb-system-variables/#innodb_buffer_pool_size
 
 - name: MongoDB
+  verified: Run
   images: ["*mongo", "*mongodb"]
   programs: [mongod]
   bounded: true
@@ -239,6 +250,7 @@
 
 - name: ClickHouse
   verified: Checked
+  source: ServerSettings.cpp
   programs: [clickhouse-server, clickhouse]
   images: [clickhouse-server, clickhouse]
   bounded: true
@@ -248,6 +260,8 @@
   memory: {name: max_server_memory_usage, role: MemoryMax, atCap: Refuses, form: Key, unit: 1, follows: Limit, default: 90%, share: 75, risk: Queries that need more memory then fail.}
 
 - name: CockroachDB
+  verified: Checked
+  source: cliflags/flags.go
   runsOn: Go
   programs: [cockroach]
   images: [cockroach]
@@ -256,6 +270,7 @@
   memory: {name: --cache, role: CacheMax, programs: [cockroach], atCap: Evicts, unit: 1, suffix: MiB, share: 25}
 
 - name: etcd
+  verified: Run
   runsOn: Go
   programs: [etcd]
   images: [etcd]
@@ -263,21 +278,24 @@
 
 - name: Cassandra
   verified: Checked
+  source: cassandra-env.sh and the official image's entrypoint
   runsOn: JVM
   programs: [org.apache.cassandra.service.CassandraDaemon]
   images: [cassandra]
   docs: https://cassandra.apache.org/doc/latest/cassandra/managing/configuration/cass_env_sh_file.html
-  memory: {name: MAX_HEAP_SIZE, role: HeapMax, form: Variable, unit: 1, suffix: m, script: true, follows: NodeMemory, default: a quarter to a half,
+  memory: {name: MAX_HEAP_SIZE, role: HeapMax, form: Variable, unit: 1, suffix: m, script: true, follows: NodeMemory, default: a quarter to a half, share: 50,
     risk: "With the CMS collector, also set HEAP_NEWSIZE, or Cassandra does not start."}
 
 - name: Elasticsearch
   verified: Checked
+  source: elasticsearch-env and Bitnami's libelasticsearch.sh
   runsOn: JVM
   programs: [org.elasticsearch.bootstrap.Elasticsearch]
   images: [elasticsearch]
   sizesItself: true
   equalCompanions: true
   ignores: [JAVA_TOOL_OPTIONS, _JAVA_OPTIONS]
+  versions: Bitnami's image has a fixed heap of 1024m by default
   docs: https://www.elastic.co/docs/reference/elasticsearch/jvm-settings
   options:
   - {name: ES_JAVA_OPTS, script: true}
@@ -287,22 +305,27 @@
 
 - name: OpenSearch
   verified: Checked
+  source: opensearch-env, JvmOptionsParser.java and Bitnami's opensearch-env.sh
   runsOn: JVM
   programs: [org.opensearch.bootstrap.OpenSearch]
   images: [opensearch]
   equalCompanions: true
+  ignores: [JAVA_TOOL_OPTIONS]
   docs: https://docs.opensearch.org/latest/install-and-configure/install-opensearch/index/
   options:
   - {name: OPENSEARCH_JAVA_OPTS, script: true}
   settings:
-  - {name: OPENSEARCH_HEAP_SIZE, role: HeapMax, form: Variable, unit: 1, suffix: m, script: true, images: [bitnami/opensearch, bitnamilegacy/opensearch], verified: Unchecked}
+  - {name: OPENSEARCH_HEAP_SIZE, role: HeapMax, form: Variable, unit: 1, suffix: m, script: true, images: [bitnami/opensearch, bitnamilegacy/opensearch]}
   memory: {name: -Xmx, follows: Fixed, default: 1g, share: 50, maximum: 26Gi}
 
 - name: Solr
   verified: Checked
+  source: solr.in.sh and Bitnami's solr-env.sh
   runsOn: JVM
   images: [solr]
   docs: https://solr.apache.org/guide/solr/latest/deployment-guide/jvm-settings.html
+  options:
+  - {name: SOLR_JAVA_MEM, script: true, unless: [SOLR_HEAP]}
   memory: {name: SOLR_HEAP, role: HeapMax, form: Variable, unit: 1, suffix: m, script: true, follows: Fixed, default: 512m}
 
 - name: Neo4j
@@ -317,7 +340,7 @@
   memory: {name: NEO4J_server_memory_heap_max__size}
 
 - name: MinIO
-  verified: Checked
+  verified: Run
   runsOn: Go
   programs: [minio]
   images: [minio]
@@ -327,7 +350,7 @@
 # Caches
 
 - name: Redis
-  verified: Checked
+  verified: Run
   images: ["*redis", "*valkey", "*keydb"]
   programs: [redis-server, valkey-server, keydb-server, redis-rdb-bgsav, redis-aof-rewri]
   retitles: true
@@ -349,6 +372,7 @@
 
 - name: Dragonfly
   verified: Checked
+  source: dfly_main.cc
   programs: [dragonfly]
   images: [dragonfly]
   bounded: true
@@ -358,16 +382,22 @@
   cpu: {name: --proactor_threads, role: Threads, follows: Limit}
 
 - name: Memcached
-  verified: Checked
+  verified: Run
+  source: Bitnami's run.sh
   programs: [memcached]
   images: ["*memcached"]
   bounded: true
   docs: https://docs.memcached.org/serverguide/configuring/
+  settings:
+  - {name: MEMCACHED_CACHE_SIZE, role: CacheMax, verified: Checked, atCap: Evicts, form: Variable, unit: 1Mi, minimum: 2Mi, script: true,
+    images: [bitnami/memcached, bitnamilegacy/memcached]}
+  - {name: MEMCACHED_THREADS, role: Threads, verified: Checked, form: Variable, script: true, images: [bitnami/memcached, bitnamilegacy/memcached]}
   memory: {name: --memory-limit, role: CacheMax, atCap: Evicts, programs: [memcached], short: {memcached: -m}, unit: 1Mi, minimum: 2Mi, follows: Fixed, default: "64", share: 70}
   cpu: {name: --threads, follows: Fixed, default: "4"}
 
 - name: Varnish
-  verified: Checked
+  verified: Run
+  source: docker-varnish-entrypoint
   programs: [varnishd, cache-main]
   images: [varnish]
   bounded: true
@@ -375,11 +405,11 @@
   versions: the official image passes VARNISH_SIZE, and a second -s would add a store
   docs: https://varnish-cache.org/docs/trunk/reference/varnishd.html
   settings:
-  - {name: VARNISH_SIZE, role: CacheMax, atCap: Evicts, form: Variable, unit: 1, suffix: M, script: true, images: [varnish]}
+  - {name: VARNISH_SIZE, role: CacheMax, verified: Checked, atCap: Evicts, form: Variable, unit: 1, suffix: M, script: true, images: [varnish]}
   memory: {name: "malloc,", label: -s malloc, aliases: ["-smalloc,"], role: CacheMax, atCap: Evicts, form: Joined, unit: 1, suffix: m, follows: Fixed, default: 100m, share: 50}
 
 - name: Squid
-  verified: Checked
+  verified: Run
   programs: [squid]
   images: [squid]
   bounded: true
@@ -391,7 +421,7 @@
 # Proxies and web servers
 
 - name: nginx
-  verified: Checked
+  verified: Run
   images: ["*nginx"]
   programs: [nginx]
   retitles: true
@@ -406,6 +436,7 @@
 
 - name: ingress-nginx
   verified: Checked
+  source: configmap.go and cpu_linux.go
   runsOn: nginx
   beside: [nginx-ingress-c]
   images: [ingress-nginx/controller, ingress-nginx/controller-chroot, nginx-ingress-controller]
@@ -415,11 +446,12 @@
   settings:
   - {name: worker-processes, role: Workers, form: Key}
   versions: on cgroup v1, earlier releases follow the CPU limit too
-  memory: {name: worker-processes, follows: Limit, default: auto, since: "1.12"}
-  cpu: {name: worker-processes, follows: Limit, default: auto, since: "1.12"}
+  memory: {name: worker-processes, follows: Limit, default: auto, since: "1.11.2"}
+  cpu: {name: worker-processes, follows: Limit, default: auto, since: "1.11.2"}
 
 - name: Kong
   verified: Checked
+  source: kong_defaults.lua and the official image's entrypoint
   runsOn: nginx
   images: [kong, kong-gateway]
   docs: https://developer.konghq.com/gateway/configuration/
@@ -427,7 +459,7 @@
   cpu: {name: KONG_NGINX_WORKER_PROCESSES, follows: NodeCPUs, default: auto}
 
 - name: HAProxy
-  verified: Checked
+  verified: Run
   programs: [haproxy]
   images: [haproxy]
   file: {name: the global section of haproxy.cfg, syntax: NAME VALUE, section: global, only: true}
@@ -437,6 +469,7 @@
 
 - name: Envoy
   verified: Checked
+  source: options_impl.cc
   programs: [envoy]
   images: [envoy]
   argument: NAME VALUE
@@ -447,6 +480,7 @@
 
 - name: Istio proxy
   verified: Checked
+  source: pilot-agent's config.go
   runsOn: Envoy
   beside: [pilot-agent]
   images: [proxyv2]
@@ -455,16 +489,18 @@
   cpu: {name: concurrency, follows: Limit, how: "set 'concurrency: VALUE' in the pod's proxy.istio.io/config annotation"}
 
 - name: Apache httpd
-  verified: Checked
+  verified: Run
   programs: [httpd, apache]
   images: [httpd]
   file: {name: the MPM's configuration, syntax: NAME VALUE, only: true}
   versions: "with a threaded MPM, the default is 400 threads"
   docs: https://httpd.apache.org/docs/2.4/mod/mpm_common.html#maxrequestworkers
-  memory: {name: MaxRequestWorkers, role: Workers, form: Key, follows: Fixed, default: "256"}
+  memory: {name: MaxRequestWorkers, role: Workers, form: Key, follows: Fixed, default: "256",
+    risk: "With the event or worker MPM, MaxRequestWorkers counts threads: multiply the number of processes by ThreadsPerChild."}
   cpu: {name: MaxRequestWorkers, waits: true, follows: Fixed, default: "256"}
 
 - name: Traefik
+  verified: Run
   runsOn: Go
   programs: [traefik]
   images: [traefik]
@@ -472,6 +508,7 @@
 
 - name: CoreDNS
   verified: Checked
+  source: coremain/run.go
   runsOn: Go
   programs: [coredns]
   images: [coredns]
@@ -479,7 +516,7 @@
   docs: https://coredns.io/manual/toc/
 
 - name: PgBouncer
-  verified: Checked
+  verified: Run
   programs: [pgbouncer]
   images: [pgbouncer]
   file: {name: pgbouncer.ini, syntax: NAME = VALUE, only: true}
@@ -490,6 +527,7 @@
 
 - name: Kafka
   verified: Checked
+  source: kafka-server-start.sh
   runsOn: JVM
   programs: [kafka.Kafka, org.apache.kafka.connect.cli.ConnectDistributed]
   images: [kafka, cp-kafka]
@@ -501,16 +539,20 @@
 
 - name: ZooKeeper
   verified: Checked
+  source: zkEnv.sh, zkServer.sh and Bitnami's libzookeeper.sh
   runsOn: JVM
   programs: [org.apache.zookeeper.server.quorum.QuorumPeerMain]
   images: [zookeeper]
   docs: https://zookeeper.apache.org/doc/current/zookeeperAdmin.html
+  options:
+  - {name: SERVER_JVMFLAGS, script: true}
+  - {name: JVMFLAGS, script: true}
   settings:
   - {name: ZOO_HEAP_SIZE, role: HeapMax, form: Variable, unit: 1Mi, script: true, images: [bitnami/zookeeper, bitnamilegacy/zookeeper]}
   memory: {name: ZK_SERVER_HEAP, role: HeapMax, form: Variable, unit: 1Mi, script: true, images: [zookeeper], follows: Fixed, default: "1000"}
 
 - name: RabbitMQ
-  verified: Checked
+  verified: Run
   runsOn: Erlang VM
   programs: [rabbitmq-server, rabbit]
   images: [rabbitmq]
@@ -523,7 +565,7 @@
   cpu: {name: +S, follows: Limit, default: a scheduler for each CPU, how: "set '+S VALUE:VALUE' in RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS"}
 
 - name: NATS
-  verified: Checked
+  verified: Run
   runsOn: Go
   programs: [nats-server]
   images: [nats]
@@ -531,7 +573,7 @@
   docs: https://docs.nats.io/running-a-nats-service/configuration
 
 - name: Mosquitto
-  verified: Checked
+  verified: Run
   programs: [mosquitto]
   images: [eclipse-mosquitto, mosquitto]
   file: {name: mosquitto.conf, syntax: NAME VALUE, only: true}
@@ -543,7 +585,7 @@
 # Logs and metrics
 
 - name: Prometheus
-  verified: Checked
+  verified: Run
   runsOn: Go
   programs: [prometheus]
   images: [prometheus]
@@ -554,7 +596,7 @@
   cpu: {name: GOMAXPROCS, follows: Limit, since: "3"}
 
 - name: node_exporter
-  verified: Checked
+  verified: Run
   runsOn: Go
   programs: [node_exporter]
   images: [node-exporter]
@@ -563,6 +605,7 @@
 
 - name: Thanos
   verified: Checked
+  source: cmd/thanos/config.go
   runsOn: Go
   programs: [thanos]
   images: [thanos]
@@ -571,6 +614,7 @@
   docs: https://thanos.io/tip/components/store.md/
 
 - name: VictoriaMetrics
+  verified: Run
   runsOn: Go
   programs: [victoria-metrics, victoria-metrics-prod, vmstorage-prod, vmselect-prod, vminsert-prod, vmagent-prod]
   images: [victoria-metrics, vmstorage, vmselect, vminsert, vmagent]
@@ -579,14 +623,18 @@
   memory: {name: -memory.allowedPercent, role: MemoryMax, form: Key}
 
 - name: OpenTelemetry Collector
+  verified: Checked
+  source: the README of its memory_limiter
   runsOn: Go
   programs: [otelcol, otelcol-contrib, otelcol-k8s]
   images: [opentelemetry-collector, opentelemetry-collector-contrib]
   versions: its documentation recommends the memory_limiter processor together with GOMEMLIMIT
   docs: https://github.com/open-telemetry/opentelemetry-collector/tree/main/processor/memorylimiterprocessor
+  memory: {name: GOMEMLIMIT, follows: Unbounded, share: 80}
 
 - name: Fluent Bit
   verified: Checked
+  source: flb_input_chunk.c
   programs: [fluent-bit]
   images: [fluent-bit]
   file: {name: each input's configuration, syntax: NAME VALUE, only: true}
@@ -597,6 +645,7 @@
 
 - name: Fluentd
   verified: Checked
+  source: buffer.rb and output.rb
   runsOn: Ruby
   programs: [fluentd]
   images: [fluentd]
@@ -605,15 +654,17 @@
   memory: {name: total_limit_size, role: Buffer, atCap: Refuses, form: Key, unit: 1, suffix: m, follows: Fixed, default: 512m, share: 25, risk: A full buffer rejects new records.}
 
 - name: Vector
+  verified: Checked
+  source: cli.rs and the buffers' config.rs
   programs: [vector]
   images: [vector]
-  file: {name: each sink's configuration, syntax: "NAME: VALUE"}
   docs: https://vector.dev/docs/reference/cli/
-  memory: {name: buffer.max_events, role: Buffer, form: Key, follows: Fixed, default: "500"}
+  memory: {name: buffer.max_events, role: Buffer, form: Key, follows: Fixed, default: "500", how: "lower buffer.max_events in each sink's configuration"}
   cpu: {name: VECTOR_THREADS, role: Threads, form: Variable, follows: Limit}
 
 - name: Logstash
   verified: Checked
+  source: JvmOptionsParser.java, environment.rb and Bitnami's liblogstash.sh
   runsOn: JVM
   programs: [org.logstash.Logstash]
   images: [logstash]
@@ -621,13 +672,15 @@
   docs: https://www.elastic.co/docs/reference/logstash/jvm-settings
   options:
   - {name: LS_JAVA_OPTS, script: true}
+  settings:
+  - {name: LOGSTASH_HEAP_SIZE, role: HeapMax, form: Variable, unit: 1, suffix: m, script: true, images: [bitnami/logstash, bitnamilegacy/logstash]}
   memory: {name: -Xmx, follows: Fixed, default: 1g}
   cpu: {name: pipeline.workers, role: Threads, form: Key, default: one for each CPU}
 
 # Application servers and job queues
 
 - name: Gunicorn
-  verified: Checked
+  verified: Run
   runsOn: Python
   programs: [gunicorn]
   versions: WEB_CONCURRENCY replaces the default
@@ -636,6 +689,7 @@
   cpu: {name: --workers, waits: true, follows: Fixed, default: "1"}
 
 - name: Uvicorn
+  verified: Run
   runsOn: Python
   programs: [uvicorn]
   versions: WEB_CONCURRENCY replaces the default
@@ -644,6 +698,7 @@
   cpu: {name: --workers, follows: Fixed, default: "1"}
 
 - name: uWSGI
+  verified: Run
   runsOn: Python
   programs: [uwsgi]
   versions: some tables are sized by the open-file limit, which --max-fd sets
@@ -652,7 +707,7 @@
   cpu: {name: --processes, waits: true, follows: Fixed, default: "1"}
 
 - name: Celery
-  verified: Checked
+  verified: Run
   runsOn: Python
   programs: [celery, celeryd]
   docs: https://docs.celeryq.dev/en/stable/userguide/workers.html#concurrency
@@ -660,7 +715,7 @@
   cpu: {name: --concurrency, follows: NodeCPUs}
 
 - name: Puma
-  verified: Checked
+  verified: Run
   runsOn: Ruby
   programs: [puma]
   versions: WEB_CONCURRENCY replaces the default
@@ -669,27 +724,30 @@
   cpu: {name: --workers, follows: Fixed, default: "0"}
 
 - name: Sidekiq
-  verified: Checked
+  verified: Run
   runsOn: Ruby
   programs: [sidekiq]
   versions: RAILS_MAX_THREADS replaces the default
   docs: https://github.com/sidekiq/sidekiq/wiki/Advanced-Options#concurrency
-  memory: {name: --concurrency, role: Threads, programs: [sidekiq], follows: Fixed, default: "5"}
+  memory: {name: --concurrency, role: Threads, programs: [sidekiq], short: {sidekiq: -c}, follows: Fixed, default: "5"}
 
 - name: PHP-FPM
-  verified: Checked
+  verified: Run
   runsOn: PHP
   programs: [php-fpm]
   images: [php-fpm]
   file: {name: the pool's configuration, syntax: NAME = VALUE, only: true}
   docs: https://www.php.net/manual/en/install.fpm.configuration.php
   settings:
-  - {name: pm.max_children, role: Workers, form: Key, programs: [php-fpm], companions: [pm.max_spare_servers]}
+  - {name: pm.max_children, role: Workers, form: Key, programs: [php-fpm], companions: [pm.max_spare_servers, pm.start_servers, pm.min_spare_servers]}
   - {name: pm.max_spare_servers, role: SpareWorkers, form: Key, programs: [php-fpm]}
+  - {name: pm.start_servers, role: SpareWorkers, form: Key, programs: [php-fpm]}
+  - {name: pm.min_spare_servers, role: SpareWorkers, form: Key, programs: [php-fpm]}
   memory: {name: pm.max_children, follows: Fixed, default: "5"}
   cpu: {name: pm.max_children, waits: true, follows: Fixed, default: "5"}
 
 - name: Tomcat
+  verified: Run
   runsOn: JVM
   programs: [org.apache.catalina.startup.Bootstrap]
   images: [tomcat]
@@ -697,8 +755,10 @@
 
 - name: Keycloak
   verified: Checked
+  source: kc.sh
   runsOn: JVM
   images: [keycloak]
+  versions: releases before 24 have a fixed heap of 512m and do not read JAVA_OPTS_KC_HEAP
   docs: https://www.keycloak.org/server/containers
   options:
   - {name: JAVA_OPTS_KC_HEAP, script: true, unless: [JAVA_OPTS]}
@@ -706,6 +766,8 @@
   memory: {name: -Xmx, follows: Limit, default: 70%}
 
 - name: Paketo buildpacks
+  verified: Checked
+  source: libjvm's memory_calculator.go
   runsOn: JVM
   logged: BuildpackSizedJVM
   sizesItself: true
@@ -715,6 +777,8 @@
 # Model servers
 
 - name: vLLM
+  verified: Checked
+  source: envs.py
   runsOn: Python
   programs: [vllm, VLLM]
   images: [vllm-openai, vllm-cpu-release-repo]
@@ -722,25 +786,29 @@
   memory: {name: VLLM_CPU_KVCACHE_SPACE, role: Buffer, form: Key, how: "on the CPU backend, lower VLLM_CPU_KVCACHE_SPACE (GiB) in the container's env"}
 
 - name: Ollama
-  verified: Checked
+  verified: Run
+  source: api/types.go
   runsOn: Go
   programs: [ollama]
   images: [ollama]
   bounded: true
   docs: https://docs.ollama.com/faq
   memory: {name: OLLAMA_MAX_LOADED_MODELS, role: Buffer, form: Variable, follows: Fixed, default: "3"}
-  cpu: {name: num_thread, role: Threads, form: Key, how: set the model's num_thread option to VALUE}
+  cpu: {name: num_thread, role: Threads, verified: Checked, form: Key, how: set the model's num_thread option to VALUE}
 
 - name: llama.cpp
+  verified: Run
   programs: [llama-server]
   images: [llama.cpp]
   bounded: true
   argument: NAME VALUE
   docs: https://github.com/ggml-org/llama.cpp/tree/master/tools/server
-  memory: {name: --ctx-size, role: Buffer, programs: [llama-server], atCap: Refuses}
+  memory: {name: --ctx-size, role: Buffer, verified: Unchecked, programs: [llama-server], atCap: Refuses}
   cpu: {name: --threads}
 
 - name: TorchServe
+  verified: Checked
+  source: ConfigManager.java
   runsOn: Python
   programs: [torchserve]
   images: [torchserve]
@@ -749,20 +817,26 @@
   memory: {name: default_workers_per_model, role: Workers, form: Key, follows: Limit, default: one for each GPU or CPU}
 
 - name: TensorFlow Serving
+  verified: Checked
+  source: main.cc, server.cc and the official image's entrypoint
   programs: [tensorflow_model_server]
   images: [tensorflow/serving]
   docs: https://www.tensorflow.org/tfx/serving/performance
   cpu: {name: --tensorflow_intra_op_parallelism, role: Threads, form: Key}
 
 - name: Triton
+  verified: Checked
+  source: command_line_parser.cc
   programs: [tritonserver]
   images: [tritonserver]
   docs: https://github.com/triton-inference-server/server/blob/main/src/command_line_parser.cc
-  memory: {name: --pinned-memory-pool-byte-size, role: Buffer, form: Key, unit: 1, follows: Fixed, default: 256 MB with a GPU, share: 25}
+  memory: {name: --pinned-memory-pool-byte-size, role: Buffer, form: Key, unit: 1, follows: Fixed, default: 256 MB with a GPU}
 
 # Build and batch tools
 
 - name: Spark
+  verified: Checked
+  source: BasicExecutorFeatureStep.scala and ResourceProfile.scala
   runsOn: JVM
   programs: [org.apache.spark.scheduler.cluster.k8s.KubernetesExecutorBackend, org.apache.spark.deploy.SparkSubmit]
   images: [spark]
@@ -772,14 +846,16 @@
 
 - name: Flink
   verified: Checked
+  source: TaskManagerOptions.java
   runsOn: JVM
   programs: [org.apache.flink.runtime.taskexecutor.TaskManagerRunner, org.apache.flink.kubernetes.taskmanager.KubernetesTaskExecutorRunner]
   file: {name: config.yaml, syntax: "NAME: VALUE"}
   docs: https://nightlies.apache.org/flink/flink-docs-stable/docs/deployment/memory/mem_setup_tm/
   memory: {name: taskmanager.memory.process.size, role: MemoryMax, form: Key, unit: 1, suffix: m,
-    how: "raise taskmanager.memory.jvm-overhead.fraction (in native mode, a lower taskmanager.memory.process.size lowers the limit too)"}
+    how: "raise taskmanager.memory.jvm-overhead.fraction and jvm-overhead.max (in native mode, a lower taskmanager.memory.process.size lowers the limit too)"}
 
 - name: Maven
+  verified: Run
   runsOn: JVM
   programs: [org.codehaus.plexus.classworlds.launcher.Launcher, mvn]
   images: [maven]
@@ -789,13 +865,14 @@
 
 - name: Argo CD repo server
   verified: Checked
+  source: argocd_repo_server.go
   runsOn: Go
   programs: [argocd-repo-server]
   docs: https://argo-cd.readthedocs.io/en/stable/operator-manual/high_availability/
   memory: {name: --parallelismlimit, role: Connections, programs: [argocd-repo-server], atCap: Waits, zeroIsUnlimited: true, follows: Unbounded}
 
 - name: rclone
-  verified: Checked
+  verified: Run
   runsOn: Go
   programs: [rclone]
   images: [rclone]
@@ -804,12 +881,14 @@
   memory: {name: --transfers, role: Connections, programs: [rclone], atCap: Waits, follows: Fixed, default: "4"}
 
 - name: restic
+  verified: Run
   runsOn: Go
   programs: [restic]
   images: [restic]
   docs: https://restic.readthedocs.io/en/stable/047_tuning_backup_parameters.html
 
 - name: make
+  verified: Run
   programs: [make]
   spawns: true
   docs: https://www.gnu.org/software/make/manual/html_node/Parallel.html
@@ -817,7 +896,7 @@
   cpu: {name: --jobs, follows: Fixed, default: "1"}
 
 - name: Ninja
-  verified: Checked
+  verified: Run
   programs: [ninja]
   spawns: true
   argument: NAME VALUE
@@ -827,6 +906,7 @@
   cpu: {name: -j, follows: Limit, default: the CPUs plus 2}
 
 - name: Cargo
+  verified: Run
   programs: [cargo]
   spawns: true
   docs: https://doc.rust-lang.org/cargo/commands/cargo-build.html
@@ -834,14 +914,16 @@
   cpu: {name: --jobs, default: one for each CPU}
 
 - name: FFmpeg
+  verified: Run
   programs: [ffmpeg]
   images: [ffmpeg]
   argument: NAME VALUE
   docs: https://ffmpeg.org/ffmpeg-codecs.html
   memory: {name: -threads, role: Threads, default: auto}
-  cpu: {name: -threads, default: auto}
+  cpu: {name: -threads, default: auto, how: "put '-threads VALUE' before each input and each output"}
 
 - name: sort
+  verified: Run
   programs: [sort]
   bounded: true
   docs: https://www.gnu.org/software/coreutils/manual/html_node/sort-invocation.html
@@ -849,6 +931,7 @@
   cpu: {name: --parallel, role: Threads, programs: [sort], default: "one for each CPU, up to 8"}
 
 - name: xz
+  verified: Run
   programs: [xz]
   versions: the default is 1 in 5.4 and earlier
   docs: https://tukaani.org/xz/man/xz.1.html
@@ -856,11 +939,13 @@
   cpu: {name: --threads, default: one for each CPU}
 
 - name: zstd
+  verified: Run
   programs: [zstd]
   docs: https://github.com/facebook/zstd/blob/dev/programs/zstd.1.md
   cpu: {name: --threads}
 
 - name: pigz
+  verified: Run
   programs: [pigz]
   argument: NAME VALUE
   docs: https://zlib.net/pigz/pigz.pdf

@@ -20,7 +20,8 @@ const referenceHead = `# Programs
 
 - **Memory** and **CPU** name the setting, its default, and the share of the memory limit that a fix suggests. The shares are this
   project's choice. A default that is not stated was not established. An application without an entry is sized like its runtime.
-- **At the cap** is what the program does when it reaches the memory setting. A setting at which it refuses work is never the first fix.
+- **At the cap** is what the program does when it reaches the memory setting. A setting at which it refuses work is never the first fix,
+  unless it only replaces a huge open-file limit with the usual one.
 - **Verified** is ` + "`Run`" + ` if a test starts the real program with the advised value, and ` + "`Checked`" + ` if the row was compared with the program's
   source or its images' entrypoints. For an ` + "`Unchecked`" + ` one, a fix names the setting and gives no value.
 - **Pool** marks a program that fills a heap, pool or cache by design, so that its growth may level off.
@@ -73,6 +74,9 @@ func (r Runtime) verifiedCell() string {
 		if v != r.Verified && len(others[v]) > 0 {
 			text += fmt.Sprintf("; %s: %s", v, quoted(others[v]))
 		}
+	}
+	if r.Source != "" {
+		text += ". Source: " + r.Source
 	}
 	return text
 }

@@ -97,6 +97,8 @@ type Runtime struct {
 	Name Name `json:"name"`
 	// Verified is inherited by the settings and options that have none of their own.
 	Verified Verification `json:"verified"`
+	// Source is what its [Checked] settings were compared with.
+	Source string `json:"source"`
 	// Programs are the full names of its executables, process titles and main classes, without a version suffix.
 	Programs []string `json:"programs"`
 	// Images are the ends of its repositories. A name that only starts with one is a guess, as is, after "*", one that contains it.

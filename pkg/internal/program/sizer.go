@@ -2,6 +2,7 @@ package program
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -34,6 +35,8 @@ type Sizer struct {
 	Share uint64 `json:"share"`
 	// Maximum is the largest size to give it.
 	Maximum Size `json:"maximum"`
+	// Steps are the multiples to which the program rounds a size up, largest first. It is given a multiple of the first that fits.
+	Steps []Size `json:"steps"`
 	// ZeroIsUnlimited is set if the value 0 removes the cap.
 	ZeroIsUnlimited bool `json:"zeroIsUnlimited"`
 	// Each is the memory for one of what it counts, such as a connection.
@@ -61,6 +64,9 @@ func (s Sizer) Amount(runtime Name, limit uint64) uint64 {
 		return s.heap(runtime, limit)
 	case bytes >= 64*mib:
 		bytes &^= 8*mib - 1
+	}
+	if i := slices.IndexFunc(s.Steps, func(step Size) bool { return uint64(step) <= bytes }); i >= 0 {
+		bytes -= bytes % uint64(s.Steps[i])
 	}
 	if bytes &^= mib - 1; s.Unit == 0 || bytes < uint64(s.Minimum) {
 		return 0

@@ -193,8 +193,12 @@ func (s Sizing) present() uint64 {
 // Unlimited reports whether the setting was seen with a value that removes its cap.
 func (s Sizing) Unlimited() bool { return s.ZeroIsUnlimited && s.Flag != nil && s.Flag.Value == "0" }
 
-// KeepsServing reports whether the program goes on working when it reaches a lower value.
-func (s Sizing) KeepsServing() bool { return s.Profile.AtCap(s.Setting).KeepsServing() }
+// KeepsServing reports whether the program goes on working when it reaches a lower value. The count that replaces an open-file
+// limit is the usual one, which the program is not expected to reach.
+func (s Sizing) KeepsServing() bool {
+	restoresUsualCount := s.Follows == program.OpenFiles && s.Count > 0
+	return restoresUsualCount || s.Profile.AtCap(s.Setting).KeepsServing()
+}
 
 // Confirmed reports whether a fix may give the setting a value.
 func (s Sizing) Confirmed() bool { return s.Profile.Confirms(s.Setting) }

@@ -135,17 +135,12 @@ func TestProgramsAcceptCommands(t *testing.T) {
 		{started{"server", "", nil}, heap, map[string]uint64{"limit": size}},
 		{started{"server", "", env("GOMAXPROCS", "16")}, procs, map[string]uint64{"procs": 3}},
 	}
-	covered := map[string]bool{}
 	for _, c := range cases {
 		remedy := c.edit(c.profile(t)).Remedy("", corev1.ResourceRequirements{})
 		set := variablesOf(t, remedy)
 		if len(set) != 1 {
 			t.Errorf("%+v: no command, but %+v", c.started, remedy.Settings)
 			continue
-		}
-		covered[set[0].Name] = true
-		for _, f := range program.ParseOptions(set[0].Name, set[0].Value) {
-			covered[f.Name] = true
 		}
 		if warns := remedy.Cautions.Has(report.CautionOverwrite); warns != (c.env == nil) {
 			t.Errorf("%v: warning of the image's value: %t", set, warns)
@@ -158,17 +153,5 @@ func TestProgramsAcceptCommands(t *testing.T) {
 				}
 			}
 		})
-	}
-	for _, r := range program.Runtimes() {
-		for _, s := range r.Settings {
-			if s.Verified == program.Run && !covered[s.Name] {
-				t.Errorf("no case starts %s with %s", r.Name, s.Name)
-			}
-		}
-		for _, o := range r.Options {
-			if o.Verified == program.Run && !covered[o.Name] {
-				t.Errorf("no case starts %s with %s", r.Name, o.Name)
-			}
-		}
 	}
 }
