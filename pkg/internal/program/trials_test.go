@@ -196,7 +196,8 @@ func TestVerificationIsBacked(t *testing.T) {
 			marks[o.Name] = o.Verified
 		}
 		for name, mark := range marks {
-			if mark == Run && !set[[2]string{string(r.Name), name}] {
+			byRuntime := r.RunsOn != "" && set[[2]string{string(r.RunsOn), name}]
+			if mark == Run && !byRuntime && !set[[2]string{string(r.Name), name}] {
 				t.Errorf("no trial starts %s with %s", r.Name, name)
 			}
 		}
