@@ -152,7 +152,9 @@ func namesSettings(t *testing.T, r program.Runtime) {
 	if s.Until != "" {
 		b.Container("app").Image = strings.TrimPrefix(r.Images[0], "*") + ":0"
 	}
-	if answer, screen := explain(t, b); !names(screen, s) || (len(answer.Fix.Settings) == 1) != s.Verified.Confirmed() {
+	answer, screen := explain(t, b)
+	givesValue := len(answer.Fix.Settings) == 1 || strings.Contains(answer.Fix.Command, s.Name+"=")
+	if !names(screen, s) || givesValue != s.Verified.Confirmed() {
 		t.Errorf("want %s after a kill at once: %s", s.Name, screen)
 	}
 }
