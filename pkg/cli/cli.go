@@ -37,7 +37,7 @@ func Main(ctx context.Context, args []string, streams genericiooptions.IOStreams
 	case errors.Is(err, errFinding):
 		return ExitFinding
 	default:
-		printError(streams.ErrOut, unknownCommand(err))
+		printError(streams.ErrOut, unknownCommand(err, args))
 		return ExitError
 	}
 }

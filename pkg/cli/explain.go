@@ -125,6 +125,10 @@ func NewCmdExplain(streams genericiooptions.IOStreams) *cobra.Command {
 			kubectl noderes explain node/worker-1`),
 		ValidArgsFunction: completeTypes(&shared.sourceOptions, &pod.namespaceFlag, append([]cobra.Completion{"pod/", "node/", "nodepool/"}, workloadTypes()...)...),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			selects := pod.selector != "" || pod.fieldSelector != "" || pod.allNamespaces
+			if len(args) == 0 && selects {
+				return pod.execute(cmd, args)
+			}
 			if len(args) == 0 {
 				if shared.from != "" {
 					return shared.errNoSubject(cmd)
@@ -147,6 +151,8 @@ func NewCmdExplain(streams genericiooptions.IOStreams) *cobra.Command {
 					}
 				}
 				return pod.execute(cmd, args)
+			case selects && ok:
+				return usageErrorf(cmd, "-l, -A and --field-selector select pods, and cannot be used with %s", args[0])
 			case kind == kindNode && ok && pod.history.sinceFlag != "":
 				return usageErrorf(cmd, sinceHint)
 			case kind == kindNode && ok:
@@ -167,6 +173,7 @@ func NewCmdExplain(streams genericiooptions.IOStreams) *cobra.Command {
 	shared.cluster.addFlags(cmd)
 	shared.outputOptions.addFlags(cmd)
 	pod.addFlags(cmd)
+	pod.addSelectFlags(cmd)
 	shared.karpenter.addFlags(cmd)
 	cmd.AddCommand(newCmdExplainPod(pod), newCmdExplainNode(node), newCmdExplainNodePool(pool), newCmdExplainFinding(streams))
 	return cmd

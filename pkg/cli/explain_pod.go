@@ -53,7 +53,7 @@ func (o *ExplainPodOptions) addFlags(cmd *cobra.Command) {
 	mustRegister(cmd, "container", completeContainers(o))
 }
 
-// addSelectFlags are for `explain pod` only: `explain` alone takes TYPE/NAME.
+// addSelectFlags select pods without their names.
 func (o *ExplainPodOptions) addSelectFlags(cmd *cobra.Command) {
 	cmd.Flags().StringVarP(&o.selector, "selector", "l", "", "Label selector for pods, such as app=web")
 	cmd.Flags().BoolVarP(&o.allNamespaces, "all-namespaces", "A", false, "Select pods in all namespaces")

@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/collect"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -43,6 +45,9 @@ func (o *sourceOptions) cutOwners(args []string, namespace string) (owners []wor
 
 // errNotAType explains why WORD/NAME was not accepted as TYPE/NAME.
 func (o *sourceOptions) errNotAType(word, name, namespace string) error {
+	if slices.Contains([]string{".yaml", ".yml", ".json", ".txt", ".gz", ".html"}, path.Ext(name)) {
+		return fmt.Errorf("to read a file, run: %s", change.Plugin("explain", "pods", "--from", word+"/"+name))
+	}
 	if near := nearestType(word, name); near != nil {
 		return near
 	}

@@ -5,11 +5,13 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
@@ -76,7 +78,7 @@ var missingFlagHints = []struct{ command, flags, hint string }{
 	{"explain", "f filename", "explain reads existing pods: use whatif -f FILE to simulate a manifest, or --from FILE to read the output of kubectl get -o json"},
 	{"explain node", "l selector A all-namespaces field-selector", "explain node takes node names: use top nodes -l or scan --nodes to find them"},
 	{"explain nodepool", "l selector A all-namespaces field-selector", "without a name, all NodePools are explained"},
-	{"explain", "l selector A all-namespaces field-selector", "this flag needs a type: explain pods"},
+	{"scan", "f filename", "scan reads existing objects: use --from FILE to read the output of kubectl get -o json, or whatif -f FILE to simulate a manifest"},
 	{"explain", "w watch", "to watch pods, use top pods --watch"},
 	{"collect", "f filename", "use -o FILE to name the bundle"},
 	{"collect", "A all-namespaces", "node/NAME collects a node and its pods in all namespaces"},
@@ -110,8 +112,8 @@ func unknownFlag(cmd *cobra.Command, err error) error {
 	return errors.Join(append(lines, seeHelp(cmd.CommandPath()))...)
 }
 
-// unknownCommand puts cobra's suggestions on a line of their own.
-func unknownCommand(err error) error {
+// unknownCommand puts cobra's suggestions on a line of their own. Without one, the word is taken for something to explain.
+func unknownCommand(err error, args []string) error {
 	text, near, _ := strings.Cut(err.Error(), "\n")
 	if !strings.HasPrefix(text, "unknown command ") {
 		return err
@@ -119,8 +121,23 @@ func unknownCommand(err error) error {
 	lines := []error{errors.New(text)}
 	if _, names, ok := strings.Cut(near, "this?"); ok {
 		lines = append(lines, didYouMean(strings.Join(strings.Fields(names), " or ")))
+	} else if strings.HasSuffix(text, strconv.Quote(commandName)) {
+		lines = append(lines, fmt.Errorf("to explain it, run: %s", change.Plugin("explain").Flags(withoutToken(args)...)))
 	}
 	return errors.Join(append(lines, seeHelp(commandName))...)
+}
+
+// withoutToken replaces the value of --token, which is never printed.
+func withoutToken(args []string) []string {
+	out := slices.Clone(args)
+	for i, arg := range args {
+		if strings.HasPrefix(arg, "--token=") {
+			out[i] = "--token=TOKEN"
+		} else if i > 0 && args[i-1] == "--token" {
+			out[i] = "TOKEN"
+		}
+	}
+	return out
 }
 
 func didYouMean(what string) error { return fmt.Errorf("did you mean %s?", what) }

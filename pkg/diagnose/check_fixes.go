@@ -23,7 +23,7 @@ func settleFixes(s *snapshot.Snapshot, findings []report.Finding) {
 	for i := range findings {
 		remedies := slices.Clone(findings[i].Remedies) // findings can share them
 		for j, r := range remedies {
-			switch r = fix.CheckReplicas(s, nodefix.OnPlatform(s, r)); {
+			switch r = fix.CheckReplicas(s, nodefix.OnPlatform(s, nodefix.WithKubeletSteps(s, r))); {
 			case check.Failed(r):
 				r = report.Remedy{Summary: r.Summary, Check: r.Check}
 			case r.Check != nil && r.Check.Reason == reasonPoolFromFile: // the snapshot does not have what it edits

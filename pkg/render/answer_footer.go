@@ -108,9 +108,17 @@ func symptomOf(a report.Answer) string {
 	return "problem"
 }
 
+// ShownCode is the code beside the evidence. One that would read as "the fix did nothing" is left to the other formats.
+func ShownCode(a report.Answer) string {
+	if a.Code == report.NothingHappened {
+		return ""
+	}
+	return string(a.Code)
+}
+
 // sharesLine reports whether the evidence and the code fit on one line.
 func sharesLine(a report.Answer, width int) bool {
-	return lipgloss.Width(EvidenceText(a))+gap+len(a.Code) <= width
+	return lipgloss.Width(EvidenceText(a))+gap+len(ShownCode(a)) <= width
 }
 
 // withTwoSources drops the third source of the evidence, unless a remark follows it.
@@ -132,10 +140,7 @@ func (p *page) proof(a report.Answer) {
 	for i, line := range lines {
 		lines[i], label = pad(label, labelCells, false)+line, ""
 	}
-	code, room := Escape(string(a.Code)), p.style.Width-2
-	if a.State == report.StateFixed { // its code, nothing-happened, reads as if the fix had no effect
-		code = ""
-	}
+	code, room := Escape(ShownCode(a)), p.style.Width-2
 	switch n := len(lines); {
 	case n > 0 && lipgloss.Width(lines[n-1])+gap+lipgloss.Width(code) <= room:
 		lines[n-1] = strings.TrimRight(pad(lines[n-1], room-lipgloss.Width(code), false)+code, " ")

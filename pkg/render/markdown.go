@@ -24,7 +24,7 @@ func Markdown(w io.Writer, reports []report.Report) error {
 			if a.Fix != nil {
 				markdownFix(&b, *a)
 			}
-			b.WriteString("\n**Evidence:** " + markdownText(strings.TrimSpace(EvidenceText(*a)+" "+bracketed(string(a.Code)))) + "\n")
+			b.WriteString("\n**Evidence:** " + markdownText(strings.TrimSpace(EvidenceText(*a)+" "+bracketed(ShownCode(*a)))) + "\n")
 		}
 		var whole bytes.Buffer
 		if err := Text(&whole, []report.Report{r}, Style{Width: maxProse, Unicode: true}); err != nil {

@@ -9,7 +9,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// planWarnings returns one line for each kind of caution, with up to limit texts. With -f, each caution has a line of its own.
+// planWarnings returns the cautions in the order of the steps, up to limit of each kind, as one paragraph. With -f, each has a line of its own.
 func planWarnings(r report.Report, limit int) []string {
 	lines := planApplied(r)
 	if r.Plan.Applied != nil {
@@ -18,38 +18,35 @@ func planWarnings(r report.Report, limit int) []string {
 		}
 		return lines
 	}
-	for _, kind := range report.CautionKinds() {
-		if line := planWarning(r.Plan.Steps, kind, limit); line != "" {
-			lines = append(lines, line)
-		}
+	if line := planWarning(r.Plan.Steps, limit); line != "" {
+		lines = append(lines, line)
 	}
 	return lines
 }
 
 // planWarning gives each text once, behind the steps that have it.
-func planWarning(steps []report.PlanStep, kind report.CautionKind, limit int) string {
+func planWarning(steps []report.PlanStep, limit int) string {
 	var cautions report.Cautions
 	var parts []string
-	numbers := map[report.Caution][]string{}
+	numbers, ofKind := map[report.Caution][]string{}, map[report.CautionKind]int{}
 	for i, step := range steps {
 		for _, c := range step.Warnings {
-			if c.Kind != kind {
-				continue
-			}
 			if numbers[c] == nil {
-				cautions = append(cautions, c)
+				if ofKind[c.Kind]++; ofKind[c.Kind] <= limit {
+					cautions = append(cautions, c)
+				}
 			}
 			numbers[c] = append(numbers[c], strconv.Itoa(i+1))
 		}
 	}
-	for i, c := range cautions[:min(len(cautions), limit)] {
+	for i, c := range cautions {
 		if of := numbers[c]; i == 0 || !slices.Equal(of, numbers[cautions[i-1]]) {
 			parts = append(parts, map[bool]string{false: "Step ", true: "Steps "}[len(of) > 1]+strings.Join(of, ", ")+":")
 		}
 		parts = append(parts, c.Text)
 	}
-	if len(cautions) > limit {
-		parts = append(parts, fmt.Sprintf("And %d more (-o wide).", len(cautions)-limit))
+	if len(numbers) > len(cautions) {
+		parts = append(parts, fmt.Sprintf("And %d more (-o wide).", len(numbers)-len(cautions)))
 	}
 	return strings.Join(parts, " ")
 }

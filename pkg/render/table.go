@@ -61,10 +61,36 @@ func (t *table) narrow(sortedBy string) {
 		if wide := t.columns[i].wide; wide == "" || wide == sortedBy {
 			continue
 		}
-		t.columns = slices.Delete(t.columns, i, i+1)
-		for r := range t.rows {
-			t.rows[r] = slices.Delete(t.rows[r], i, i+1)
+		t.drop(i)
+	}
+}
+
+func (t *table) drop(i int) {
+	t.columns = slices.Delete(t.columns, i, i+1)
+	for r := range t.rows {
+		t.rows[r] = slices.Delete(t.rows[r], i, i+1)
+	}
+}
+
+// fit drops columns in the given order until the table fits a terminal. If that is not enough, or the width is 0, it keeps them all.
+func (t *table) fit(width int, heads ...string) {
+	widths := t.widths()
+	cells := -t.gap
+	for _, w := range widths {
+		cells += w + t.gap
+	}
+	var drop []int
+	for _, head := range heads {
+		if i := slices.IndexFunc(t.columns, func(c column) bool { return c.head == head }); i >= 0 && cells > width {
+			cells, drop = cells-widths[i]-t.gap, append(drop, i)
 		}
+	}
+	if cells > width {
+		return
+	}
+	slices.Sort(drop)
+	for _, i := range slices.Backward(drop) {
+		t.drop(i)
 	}
 }
 

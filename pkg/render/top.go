@@ -44,6 +44,7 @@ func Top(w io.Writer, top report.Top, o TopOptions, s Style) error {
 			t.columns[0].wide = ""
 		}
 		t.narrow(o.SortedBy)
+		t.fit(s.Width, slices.DeleteFunc([]string{"WAIT", "RESTARTS", "PODS", "MEMORY", "CPU"}, func(head string) bool { return strings.EqualFold(head, o.SortedBy) })...)
 	}
 	if !o.Headers {
 		for i := range t.columns {
@@ -84,7 +85,7 @@ func topPods(rows []report.TopPod) table {
 		if containers {
 			cells = append(cells, topName(r.Container))
 		}
-		t.add(append(cells, orNone(strings.TrimSpace(Escape(r.Node))), cpusOver(r.CPU.Used, r.CPU.Over), cpuLimit(r.CPU.Quota, r.CPU.Period),
+		t.add(append(cells, orNone(strings.TrimSpace(Escape(r.Node))), cpusOver(r.CPU.Used, windowOf(r.CPU.Over, r.CPU.Source)), cpuLimit(r.CPU.Quota, r.CPU.Period),
 			throttled(r.CPU.Throttled), waiting(r.CPU.Waiting), mebibytes(r.Memory.Current), memoryShare(r.Memory),
 			nonReclaimable(r.Memory.NonReclaimable), marked(count(r.OOMKills), r.OOMKillsAtLeast), optional(r.CPUs, ownCPUs), count(r.Restarts))...)
 	}
@@ -119,7 +120,7 @@ func topNodes(rows []report.TopNode) table {
 		{head: "PSI-IO", figure: true, wide: "psi-io"}, {head: "MEMORY", figure: true}, {head: "AVAILABLE", figure: true}, {head: "OOM-KILLS", figure: true},
 		{head: "PODS", figure: true}, {head: "CPUS", wide: "cpus"}, {head: "SHARED-CPUS", wide: "shared-cpus"}}}
 	for _, r := range rows {
-		t.add(topName(r.Name), pair(cpusOver(r.CPU.Used, r.CPU.Over), count(r.CPU.Online)), waiting(r.Pressure.CPU), waiting(r.Pressure.Memory), waiting(r.Pressure.IO),
+		t.add(topName(r.Name), pair(cpusOver(r.CPU.Used, windowOf(r.CPU.Over, r.CPU.Source)), count(r.CPU.Online)), waiting(r.Pressure.CPU), waiting(r.Pressure.Memory), waiting(r.Pressure.IO),
 			mebibytes(r.Memory.WorkingSet), mebibytes(r.Memory.Available), count(r.OOMKills), count(r.Pods), cpuList(r.Exclusive), cpuList(r.Shared))
 	}
 	return t
@@ -158,6 +159,14 @@ func cpusOver(v *float64, over report.Window) string {
 		over = ""
 	}
 	return marked(cpus(v), false, string(over))
+}
+
+// windowOf names the Metrics API if an average of the kubelet was read from there.
+func windowOf(over report.Window, source string) report.Window {
+	if over == report.OverKubelet && strings.HasPrefix(source, "api:") {
+		return "metrics"
+	}
+	return over
 }
 
 // cpuLimit writes cpu.max as CPUs.

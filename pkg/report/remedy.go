@@ -1,5 +1,7 @@
 package report
 
+import "slices"
+
 // Step is one step of a fix that its commands alone do not complete. It has either Command or Manual.
 type Step struct {
 	Command string `json:"command,omitempty"`
@@ -22,4 +24,12 @@ func ManualSettings(settings []Setting) (manual []Setting) {
 		}
 	}
 	return manual
+}
+
+// WithInstead attaches an alternative, for code that returns a single remedy. An empty summary adds none.
+func (r Remedy) WithInstead(summary string) Remedy {
+	if summary != "" {
+		r.Instead = append(slices.Clip(r.Instead), summary)
+	}
+	return r
 }

@@ -218,6 +218,10 @@ type Remedy struct {
 	Short string `json:"-"`
 	// Alternative marks a remedy that is offered instead of the fix. It leads only if every other remedy fails its check.
 	Alternative bool `json:"alternative,omitempty"`
+	// Instead are alternatives that a rule attached with [Remedy.WithInstead]. The driver turns them into remedies of their own.
+	Instead []string `json:"-"`
+	// Cut is the share of a request that the remedy takes from a container.
+	Cut float64 `json:"-"`
 	// NoChange marks the conclusion that nothing has to be changed.
 	NoChange bool `json:"noChange,omitempty"`
 	// Guessed marks a size that no measurement supports. Verify measures the need and replaces it.

@@ -57,8 +57,8 @@ func (d *writer) answer(s section, v render.View) {
 	if a.Proof != "" {
 		d.labelled("Evidence", render.EvidenceText(*a))
 	}
-	if a.Code != "" {
-		d.Put(markup.P, string(a.Code), markup.Class.Is("code"))
+	if code := render.ShownCode(*a); code != "" {
+		d.Put(markup.P, code, markup.Class.Is("code"))
 	}
 	d.subject(s.Report, v)
 	d.Shut()

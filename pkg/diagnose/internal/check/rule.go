@@ -57,12 +57,20 @@ func RegistryOf[S, V any](view func(S) V, lists ...*[]Rule[S]) func(find func(V)
 	}
 }
 
-// Spell derives each remedy's command, patch, edits and caution text from its steps and cautions.
+// Spell derives each remedy's command, patch, edits and caution text from its steps and cautions, and lists its attached alternatives.
 func Spell(findings []report.Finding) {
 	for i := range findings {
+		var alternatives []report.Remedy
 		for j, r := range findings[i].Remedies {
+			for _, summary := range r.Instead {
+				alternatives = append(alternatives, report.Instead(summary))
+			}
+			if len(r.Instead) > 0 {
+				findings[i].Remedies, r.Instead = slices.Clone(findings[i].Remedies), nil // findings can share them
+			}
 			findings[i].Remedies[j] = Spelled(r)
 		}
+		findings[i].Remedies = append(findings[i].Remedies, alternatives...)
 	}
 }
 

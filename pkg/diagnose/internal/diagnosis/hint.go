@@ -104,7 +104,8 @@ func aboveCPURequest(c *facts.Pod, k facts.Container) (Hint, bool) {
 	const minUsage = 0.25
 	used, _, _ := inuse.CPUOf(c, k)
 	return Hint{"UsageAboveCPURequest", "busy", fmt.Sprintf("uses %s, requests %s, and has no CPU limit", check.Cores(used), check.QuantityOrNone(k.Resources.Requests, corev1.ResourceCPU)), report.Likely,
-		report.Remedy{Summary: fmt.Sprintf("If container %s needs that much CPU, raise requests.cpu. Otherwise profile it, or set a limit.", k.Name)},
+		report.Remedy{Summary: fmt.Sprintf("If container %s needs that much CPU, raise requests.cpu.", k.Name)}.
+			WithInstead("If it should use less, profile it or set limits.cpu."),
 	}, c.Object.Spec.Resources == nil && k.Resources.Limits.Cpu().IsZero() && used >= max(minUsage, 1.5*k.Resources.Requests.Cpu().AsApproximateFloat64())
 }
 

@@ -143,6 +143,9 @@ func (in intent) remedy() report.Remedy {
 	p := in.plan()
 	r := p.remedy()
 	r.Intent, r.Short = &in, in.shortFix(p)
+	if describedInWords := len(p.steps) == 0 && (p.delivery == unknownDelivery || !p.applies.Empty()); describedInWords && !in.want.Empty() {
+		r.Changes = in.changesOfPod()
+	}
 	return r
 }
 

@@ -24,6 +24,12 @@ func Changes(s *snapshot.Snapshot, subject report.Subject, r report.Remedy) (out
 	return append(out, r.Steps.Changes(podFallback{stored{s}, subject})...)
 }
 
+// changesOfPod are the changes of a fix that has no edits, as the next pod will show them.
+func (in intent) changesOfPod() []change.FieldChange {
+	pod := in.pod.Object
+	return change.SetResources(change.Pod(pod.Namespace, pod.Name), in.want).Changes(podFallback{stored: stored{in.pod.Snap}})
+}
+
 // podFallback takes the subject pod for the template of its workload, if that was not read. An undo must not: admission may have
 // changed the pod. But its values are the ones in effect.
 type podFallback struct {

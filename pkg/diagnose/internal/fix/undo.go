@@ -48,7 +48,7 @@ func (u Undoer) Undo(steps change.Steps, cautions report.Cautions) (*report.Undo
 
 func setByHand(steps change.Steps) (settings []report.Setting) {
 	for _, step := range steps {
-		if step.Sets != nil {
+		if step.Sets != nil && step.IsManual() {
 			settings = append(settings, report.Setting{Name: step.Sets.Field, Was: step.Sets.Old})
 		}
 	}

@@ -24,11 +24,13 @@ type Signature struct {
 	Reason  report.Reason `json:"reason"`
 	Pattern string        `json:"pattern"`
 	// Key is what the message is about, such as an image or a taint.
-	Key      string         `json:"key,omitempty"`
-	Headline string         `json:"headline,omitempty"`
-	Fix      string         `json:"fix,omitempty"`
-	ShortFix string         `json:"shortFix,omitempty"`
-	Caution  report.Caution `json:"caution,omitzero"`
+	Key      string `json:"key,omitempty"`
+	Headline string `json:"headline,omitempty"`
+	Fix      string `json:"fix,omitempty"`
+	ShortFix string `json:"shortFix,omitempty"`
+	// Instead is an alternative to Fix.
+	Instead string         `json:"instead,omitempty"`
+	Caution report.Caution `json:"caution,omitzero"`
 	// Confidence is the most that the match supports. It is set where the message only suggests the cause.
 	Confidence report.Confidence `json:"confidence,omitempty"`
 	// Step names the command for the fix. Its user maps the name to a command.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -43,9 +44,15 @@ func DrainAndDelete(n *managers.Node, file string) []report.Remedy {
 			Cautions: cautions,
 		}}
 	}
-	r := Drain(n.Node, fmt.Sprintf("Drain the node, delete %s on it, and restart the kubelet.", at), "Without a drain, running containers "+keep+".")
-	r.Steps = r.Steps.Destructive(ReadFile(n.Node, at))
-	return []report.Remedy{r}
+	return []report.Remedy{WhileDrained(n.Node, fmt.Sprintf("Delete %s on the drained node, so that the kubelet writes a new checkpoint.", at), DeleteCheckpoint(n.Node, at))}
+}
+
+// DeleteCheckpoint is [DeleteAndRestart], or a manual step on a node without a shell.
+func DeleteCheckpoint(n *facts.Node, file string) change.Steps {
+	if steps := DeleteAndRestart(n, file); steps != nil && steps.Barred() == "" {
+		return steps
+	}
+	return change.ByHand("Delete " + file + " on the node, and restart the kubelet.").Destructive(ReadFile(n, file))
 }
 
 func kubeletDown(n *managers.Node) bool {

@@ -13,8 +13,21 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Drain empties the node, with the flags that kubectl needs for its pods. caution
-// says what goes wrong without a drain, and replaces the general warning.
+// WhileDrained takes steps on a node between a drain and an uncordon. The manual step between them keeps a failed drain from being
+// overrun by pasted commands.
+func WhileDrained(n *facts.Node, summary string, steps change.Steps) report.Remedy {
+	r := Drain(n, summary, "")
+	if steps.Runnable() {
+		r.Steps = r.Steps.Then(change.ByHand("Check that the drain has succeeded."))
+	}
+	r.Steps = r.Steps.Then(steps)
+	if n.Object == nil || !n.Object.Spec.Unschedulable {
+		r.Steps = r.Steps.Then(change.Uncordon(n.Name).Making(change.Modifies).Transient()) // it restores what the drain changed
+	}
+	return r
+}
+
+// Drain empties the node, with the flags that kubectl needs for its pods. A caution replaces the general warning.
 func Drain(n *facts.Node, summary, caution string) report.Remedy {
 	pods := make([]*corev1.Pod, len(n.Pods))
 	for i := range n.Pods {

@@ -46,6 +46,7 @@ func FaultRemedies(n *managers.Node, fault managers.StartFault) []report.Remedy 
 		CheckStart(n, &r, fault)
 	}
 	if n.SupposedVersion != "" {
+		r.Steps = r.Steps.In(settings + ", before the upgrade")
 		return []report.Remedy{r} // the running kubelet needs no restart
 	}
 	if m.Reason == "UnknownFlag" {

@@ -53,7 +53,7 @@ func RemedyFor(n *facts.Node, m signatures.Match) report.Remedy {
 	}
 	r.Summary = expandPlaceholders(n, m.Fix)
 	r.Warn(m.Caution.Kind, m.Caution.Text)
-	return r
+	return r.WithInstead(m.Instead)
 }
 
 // TopMemory lists the node's pods by their memory.

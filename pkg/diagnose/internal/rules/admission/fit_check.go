@@ -332,12 +332,13 @@ func (n *nodeView) predicateRemedies(m misfit, pod *corev1.Pod) []report.Remedy 
 			return append(out, report.Remedy{Summary: fmt.Sprintf("Use a node with %s=%s, or remove that selector from the pod. The label describes the node and should not be changed.", key, value)})
 		}
 		if len(lacks) == 1 {
-			summary := "Restore the label if the node should have it."
+			summary, instead := "Restore the label if the node should have it.", ""
 			if o := facts.WrittenBy(&pod.ObjectMeta); o != nil {
-				summary = fmt.Sprintf("Label the node if it should run these pods. Otherwise change the selector in the source of %s %s, which assigns its pods to the node directly.", o.Kind, check.Cut(o.Name, 80))
+				summary = "Label the node if it should run these pods."
+				instead = fmt.Sprintf("Change the selector in the source of %s %s, which assigns its pods to the node directly.", o.Kind, check.Cut(o.Name, 80))
 			}
 			out = append(out, report.Remedy{Summary: summary,
-				Steps: change.Label(change.Node(n.Name), map[string]string{lacks[0]: pod.Spec.NodeSelector[lacks[0]]})})
+				Steps: change.Label(change.Node(n.Name), map[string]string{lacks[0]: pod.Spec.NodeSelector[lacks[0]]})}.WithInstead(instead))
 		}
 	}
 	return append(out, report.Remedy{Summary: "Change the pod's selector, affinity, ports or tolerations, or the node's labels or taints."})

@@ -282,7 +282,7 @@ func (n *nodeView) neverAnswered(a *admissionReplay, subject report.Subject) rep
 		f.Remedies[0].Summary = "Keep the pod off this node, or request a huge page size that the node has."
 	}
 	if a.answeredBy("1.38") {
-		f.Remedies = append(f.Remedies, report.Remedy{Summary: "Or upgrade the kubelet to 1.38, which fixes this bug."})
+		f.Remedies = append(f.Remedies, report.Instead("Upgrade the kubelet to 1.38, which fixes this bug."))
 	}
 	return f
 }

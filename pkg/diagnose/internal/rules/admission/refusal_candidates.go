@@ -61,7 +61,8 @@ func (c *podView) wholeCores(pod *corev1.Pod, perCore int64, up bool) []candidat
 		}
 		whole := cpuQuantity(int(count))
 		cpus, size := corev1.ResourceList{corev1.ResourceCPU: whole}, fmt.Sprintf("%d CPUs (whole cores) in container %s", count, k.Name)
-		each, sizes = append(each, fix.Recreate(c.Pod, k.Name, "Request "+size+".", cpus, cpus)), append(sizes, size)
+		r := withCut(fix.Recreate(c.Pod, k.Name, "Request "+size+".", cpus, cpus), pod, k.Name, corev1.ResourceCPU, whole)
+		each, sizes = append(each, r), append(sizes, size)
 		pod = requesting(pod, k.Name, corev1.ResourceCPU, whole)
 	}
 	switch machine := c.VirtualMachine(); {
@@ -76,7 +77,7 @@ func (c *podView) wholeCores(pod *corev1.Pod, perCore int64, up bool) []candidat
 	case len(each) == 1:
 		return []candidate{{each[0], pod}}
 	}
-	all := report.Remedy{Summary: "Request " + check.Join(sizes) + "."}
+	all := report.Remedy{Summary: "Request " + check.Join(sizes) + ".", Cut: each[0].Cut}
 	if metav1.GetControllerOfNoCopy(c.Object) != nil { // a copy of a bare pod has the change of only one container
 		var steps change.Steps
 		for _, r := range each {

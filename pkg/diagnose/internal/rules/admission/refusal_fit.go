@@ -47,7 +47,7 @@ func (c *podView) fitRefused() []report.Finding {
 				f.Remedies, search = []report.Remedy{r}, onLargerNode(c.Pod)
 			}
 			if !c.unrelatedToCapacity(first) {
-				f.Remedies = append(f.Remedies, search)
+				f.Remedies = rankByLoss(append(f.Remedies, search))
 			}
 			return []report.Finding{f}
 		}
@@ -84,7 +84,7 @@ func (c *podView) fitRefused() []report.Finding {
 		f.Reason, f.ShortFix, f.Remedies = facts.ExceedsAllocatable, neverFitsShort, []report.Remedy{onLargerNode(c.Pod)}
 	}
 	if s.Reason == "OutOfpods" {
-		f.Remedies[0].Summary += " Or raise maxPods on this node."
+		f.Remedies = append(f.Remedies, report.Instead("Raise maxPods on this node."))
 	}
 	if s.Reason == "PodOSNotSupported" {
 		f.Remedies = c.host.predicateRemedies(misfit{reason: s.Reason}, pod)
@@ -163,15 +163,15 @@ func (c *podView) neverFits(f *report.Finding, m misfit) (report.Remedy, bool) {
 	if m.resource == corev1.ResourceCPU && q.MilliValue() >= 1000 {
 		q = cpuQuantity(int(q.MilliValue() / 1000))
 	}
-	summary := fmt.Sprintf("Request at most %s, or use a larger node.", sizeText(m.resource, q))
+	summary := fmt.Sprintf("Request at most %s, which this node has free.", sizeText(m.resource, q))
 	if len(asking) != 1 {
-		return report.Remedy{Summary: summary}, true
+		return report.Instead(summary), true
 	}
 	requests, limits := corev1.ResourceList{m.resource: q}, corev1.ResourceList{}
 	if _, limited := asking[0].Resources.Limits[m.resource]; limited {
 		limits = requests
 	}
-	return fix.Recreate(c.Pod, asking[0].Name, summary, requests, limits), true
+	return withCut(fix.Recreate(c.Pod, asking[0].Name, summary, requests, limits), c.Object, asking[0].Name, m.resource, q), true
 }
 
 // fits reports whether the pod would pass the kubelet's fit check now.

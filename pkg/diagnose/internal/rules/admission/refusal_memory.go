@@ -17,9 +17,11 @@ import (
 // memory. Where only the rule of the groups forbids a set, that rule is the
 // cause (memorymanager/policy_static.go, calculateHints and Allocate).
 func (n *nodeView) memoryRefused(a *admissionReplay, container string, subject report.Subject) report.Finding {
-	if other, bound := a.withoutGroups(); bound && (other.Admit || a.needsGroup(container) && !facts.ByMemoryManager(other.Message)) {
+	other, bound := a.withoutGroups()
+	if byRule := other.Admit || (a.needsGroup(container) && !facts.ByMemoryManager(other.Message)); facts.ManagerError(a.result.Message) == facts.NUMAGroupConflict || (bound && byRule) {
 		f := n.groupConflict(a, container, subject)
-		if !other.Admit {
+		f.Remedies = append(f.Remedies, a.policyRemedies(n)...)
+		if bound && !other.Admit {
 			f.Because = append(f.Because, n.ConfigEvidence("topologyManagerPolicy", a.from.Config.Kubelet.TopologyManagerPolicy,
 				fmt.Sprintf("if the NUMA nodes could be grouped, the replay would give %s", other.Reason)))
 		}
@@ -61,7 +63,7 @@ func (n *nodeView) memoryRefused(a *admissionReplay, container string, subject r
 	f := n.refusal(a, report.MemoryExhausted, subject, fmt.Sprintf("%s requests %s.", who(container), strings.Join(texts, "; ")), because...)
 	f.Headline, f.Figures = cmp.Or(headline, "no NUMA node "+a.hasOrHad()+" all the requested memory free"), figures
 	f.Arithmetic = strings.Join(sums, "; ")
-	f.Remedies = append(a.memoryRemedies(n, container), a.roomRemedies(n)...)
+	f.Remedies = slices.Concat(a.orderRemedies(n, container), a.memoryRemedies(n, container), a.roomRemedies(n), a.policyRemedies(n))
 	return f
 }
 
@@ -138,7 +140,7 @@ func (n *nodeView) groupConflict(a *admissionReplay, container string, subject r
 		fmt.Sprintf("%s requests %s. The NUMA nodes that together have enough cannot form a group: %s.", who(container), check.Join(texts), strings.Join(bound, ", ")), because...)
 	f.Headline, f.Figures = headline, figures
 	f.Arithmetic = strings.Join(sums, "; ")
-	f.Remedies = append(append(a.memoryRemedies(n, container), a.roomRemedies(n)...),
+	f.Remedies = append(slices.Concat(a.orderRemedies(n, container), a.memoryRemedies(n, container), a.roomRemedies(n)),
 		report.Remedy{Summary: "Spread reservedMemory so that every NUMA node has the same allocatable memory.", Cautions: report.Warn(report.CautionPrecondition, "Drain the node and delete memory_manager_state before restarting the kubelet.")})
 	return f
 }

@@ -99,7 +99,7 @@ func (a *admissionReplay) requestRemedy(n *nodeView, container string, name core
 		r.Summary = fmt.Sprintf("Request %s in container %s, which then runs in the shared pool.", sizeText(name, q), container)
 		r.Short, r.Effect = "request fractional CPUs", "Simulated: the container runs in the shared pool and the pod is admitted."
 	}
-	return []report.Remedy{r}
+	return []report.Remedy{withCut(r, a.pod.Pod, container, name, q)}
 }
 
 // whyMore explains why a larger request is admitted where a smaller one is not: the policy
@@ -283,6 +283,7 @@ func (a *admissionReplay) helped(n *nodeView, findings []report.Finding) []repor
 			if f := &findings[i]; len(f.Remedies) == 0 {
 				f.Remedies = a.others()
 			}
+			findings[i].Remedies = rankByLoss(findings[i].Remedies)
 		}
 		return findings
 	}
@@ -299,16 +300,13 @@ func (a *admissionReplay) helped(n *nodeView, findings []report.Finding) []repor
 			search = onLargerNode(a.object)
 		}
 		f.Remedies = slices.Concat(first, f.Remedies)
-		// Other nodes have the same cores, as a rule.
-		if len(now) > 0 || f.Reason == notWholeCores && anyUsable(f.Remedies) {
+		if len(now) > 0 {
 			continue
 		}
-		// A kubelet setting affects every pod of the node, so it comes last.
-		at := slices.IndexFunc(f.Remedies, editsKubelet)
-		if at < 0 {
-			at = len(f.Remedies)
+		if sameOnOtherNodes := f.Reason == notWholeCores && anyUsable(f.Remedies); !sameOnOtherNodes {
+			f.Remedies = append(f.Remedies, search)
 		}
-		f.Remedies = slices.Insert(f.Remedies, at, search)
+		f.Remedies = rankByLoss(f.Remedies)
 	}
 	return findings
 }
@@ -383,9 +381,13 @@ func (a *admissionReplay) policyRemedies(n *nodeView) []report.Remedy {
 			if a.assumesEmptyNode() {
 				outcome = a.admitted()
 			}
-			out = append(out, report.Remedy{Summary: "Set " + field + "=" + value + ".", Effect: replayedEffect,
-				Steps: change.KubeletConfig(n.Name, change.Field(value, field)), Check: outcome,
-				Cautions: report.Warn(report.CautionRestart, "This needs a kubelet restart and affects all pods on the node"+map[bool]string{true: "; best-effort lets pods span NUMA nodes.", false: "."}[value == "best-effort"])})
+			steps := change.KubeletConfig(n.Name, change.Field(value, field))
+			if a.past {
+				steps = steps.Then(change.ByHand("Recreate the pod."))
+			}
+			purpose := map[string]string{"pod": "places all containers together", "container": "places each container by itself", "best-effort": "lets pods span NUMA nodes"}[value]
+			out = append(out, report.Remedy{Summary: fmt.Sprintf("Set %s=%s, which %s.", field, value, purpose), Short: "set " + field, Effect: replayedEffect,
+				Steps: steps, Check: outcome, Cautions: report.Warn(report.CautionRestart, "This affects all pods on the node.")})
 		}
 	}
 	// Hints of devices are known for the present scope only.

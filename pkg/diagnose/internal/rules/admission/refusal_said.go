@@ -104,7 +104,7 @@ func (c *podView) rejectionFromStatus(now string) []report.Finding {
 		asked, _ := strconv.Atoi(m[1])
 		f.Headline = fmt.Sprintf("requests %s, but full-pcpus-only needs a multiple of %s", check.Plural(asked, "CPU"), m[2])
 		if len(offered) > 0 {
-			f.Remedies = offered // other nodes have the same cores, as a rule
+			f.Remedies = rankByLoss(offered) // other nodes have the same cores, as a rule
 		}
 	}
 	if confidence != report.Proven {

@@ -77,6 +77,7 @@ func (n *nodeView) topologyRefused(a *admissionReplay, subject report.Subject) [
 	if cpus := a.container(container).CPUs; len(sizes) == 0 && cpus > 0 && a.hasDevices() {
 		sizes = a.requestRemedy(n, container, corev1.ResourceCPU, milliQuantity(int64(cpus)*1000-1))
 	}
+	sizes = append(a.orderRemedies(n, container), sizes...)
 	room, policies := a.roomRemedies(n), a.policyRemedies(n)
 	f.Remedies = slices.Concat(sizes, room, policies)
 	out := append(n.hiddenPoolRefusal(a, subject), f)

@@ -138,7 +138,7 @@ func (c *podView) resizeRule(cond corev1.PodCondition) (resizeRule, bool) {
 
 // citeStaticPolicy adds the evidence for a resize that a manager's static policy forbids.
 func (c *podView) citeStaticPolicy(r *resizeRule, field, policy, gate string) {
-	r.remedies = append(r.remedies, report.Remedy{Summary: "Or revert the resize. The pod keeps running with its allocated resources."})
+	r.remedies = append(r.remedies, report.Instead("Revert the resize. The pod keeps running with its allocated resources."))
 	r.evidence = []report.Evidence{c.PodField("status.qosClass", string(alloc.QOSClass(c.Object, c.Rules)), "")}
 	if c.ConfigErr != nil {
 		return

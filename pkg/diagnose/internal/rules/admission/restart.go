@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc/node"
+	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
@@ -162,7 +163,8 @@ func (n *nodeView) wouldRefuse(r readmit, supposed string) report.Finding {
 		f.Because = append(f.Because, n.ConfigEvidence("cpuManagerPolicyOptions[full-pcpus-only]", n.Config.CPUManagerPolicyOptions["full-pcpus-only"],
 			fmt.Sprintf("kubelet 1.%d checks for free whole cores even if the container already has its CPUs", n.Rules.Minor)))
 	}
-	f.Remedies = []report.Remedy{nodefix.Drain(n.Node, "Drain the node or move the pod before the kubelet restarts.", "")}
+	f.Remedies = []report.Remedy{nodefix.WhileDrained(n.Node, "Drain the node before the kubelet restarts.", change.ByHand("Restart the kubelet when you need to.")).
+		WithInstead("Move only this pod to another node before the kubelet restarts.")}
 	return f
 }
 

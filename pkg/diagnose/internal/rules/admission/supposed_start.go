@@ -20,7 +20,7 @@ func supposeFixes(n *nodeView, f *report.Finding) {
 		switch r := &f.Remedies[i]; {
 		case len(r.Steps) == 0 || onlyVersion:
 		case len(r.Steps.Edits()) > 0:
-			r.Summary, r.Steps = "In the new settings: "+r.Summary, r.Steps.Manual()
+			r.Summary, r.Steps = "In the new settings: "+r.Summary, r.Steps.Manual().In("the settings that you plan to apply")
 			*r = check.Spelled(*r)
 		default:
 			r.Summary = "When you apply these settings: " + r.Summary

@@ -8,6 +8,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc"
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
+	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
@@ -77,7 +78,8 @@ func (c *Pod) usesBeyondLimit() []report.Finding {
 		f := report.NewFinding(report.CPUFilesDifferFromSpec, report.Likely, c.Subject(k.Name), fmt.Sprintf("Container %s: %s.", k.Name, headline),
 			e, c.PodField(k.Field("spec")+".resources.limits.cpu", limit.String(), ""))
 		f.Headline, f.Harm = headline, used-limit.AsApproximateFloat64()
-		f.Remedies = []report.Remedy{{Summary: "Read the pod's cpu.max with --access=node. A kubelet with cpuCFSQuota: false sets no quota, and gVisor and Kata limit only the pod as a whole."}}
+		f.Remedies = []report.Remedy{{Summary: "Read the pod's cpu.max from its node. A kubelet with cpuCFSQuota: false sets no quota, and gVisor and Kata limit only the pod as a whole.",
+			Steps: change.ExplainPod(c.Object.Namespace, c.Object.Name).Flags("--access=node")}}
 		out = append(out, f)
 	}
 	return out

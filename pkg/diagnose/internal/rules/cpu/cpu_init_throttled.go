@@ -56,8 +56,9 @@ func cpuInitThrottled(c *Pod) []report.Finding {
 func (c *Pod) startRemedies(container string) []report.Remedy {
 	field, _ := c.LimitField(container, corev1.ResourceCPU)
 	return []report.Remedy{{
-		Summary: "No change is needed unless startup is too slow. If it is, raise " + field + ".",
-		Effect:  "Startup is faster. An in-place resize can lower the limit afterwards (Kubernetes 1.33 and later).",
+		NoChange: true,
+		Summary:  "No change is needed unless startup is too slow. If it is, raise " + field + ".",
+		Effect:   "Startup is faster. An in-place resize can lower the limit afterwards (Kubernetes 1.33 and later).",
 	}}
 }
 

@@ -77,8 +77,9 @@ func (c *Pod) parentRemedies(m Measurement) []report.Remedy {
 		}}
 	}
 	r := report.Remedy{
-		Summary: "Or set limits.cpu on the busy container.",
-		Effect:  "All containers of the pod share this quota, so one busy container throttles the others.",
+		Alternative: true,
+		Summary:     "Set limits.cpu on the busy container.",
+		Effect:      "All containers of the pod share this quota, so one busy container throttles the others.",
 	}
 	for _, k := range c.CPU() {
 		if t, sampled := k.Own().RateOrLifetime(); sampled {

@@ -166,7 +166,8 @@ func poolRemedies(p PoolState) []report.Remedy {
 		Effect:   "An exclusive CPU is out of the shared pool while its container exists, even when idle.",
 		Cautions: report.Warn(report.CautionSideEffect, "That container then shares CPUs."),
 	}, {
-		Summary: "Or move pods of the shared pool to another node, or allocate fewer exclusive CPUs on this one.",
-		Effect:  "The pool then has the CPUs that its users request.",
+		Alternative: true,
+		Summary:     "Move pods of the shared pool to another node, or allocate fewer exclusive CPUs on this one.",
+		Effect:      "The pool then has the CPUs that its users request.",
 	}}
 }

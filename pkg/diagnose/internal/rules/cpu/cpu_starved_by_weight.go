@@ -359,8 +359,9 @@ func (c *Pod) starvedRemedies(w Contention) []report.Remedy {
 		out = append(out, c.moreWeight(w))
 	}
 	return append(out, report.Remedy{
-		Summary: "Or limit or move the pod that uses the most CPU.",
-		Effect:  "The freed CPU time goes to the waiting containers.",
+		Alternative: true,
+		Summary:     "Limit or move the pod that uses the most CPU.",
+		Effect:      "The freed CPU time goes to the waiting containers.",
 	})
 }
 

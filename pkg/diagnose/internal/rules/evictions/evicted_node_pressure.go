@@ -45,17 +45,17 @@ func evictedNodePressure(c *facts.Pod) []report.Finding {
 
 // namesakeEvicted speaks of the pod that had this one's name before, as a StatefulSet makes them. Only its events are left.
 func namesakeEvicted(c *facts.Pod) []report.Finding {
-	events := c.EventsOf(func(e *corev1.Event) bool {
-		return e.InvolvedObject.Kind == "Pod" && e.InvolvedObject.Namespace == c.Object.Namespace && e.InvolvedObject.Name == c.Object.Name
-	}, facts.ReasonEvicted)
+	events := evictionsOfName(c)
 	for _, e := range slices.Backward(events) {
 		t := nodepressure.Eviction{Message: eviction.ParseMessage(e.Message), At: facts.LastSeen(e)}
-		if t.Kind != eviction.NodeLow {
-			continue
-		}
+
 		f := report.NewFinding(report.EvictedNodePressure, report.Likely, c.Subject(""), fmt.Sprintf("The previous pod with this name was evicted at %s: %s.", check.UTC(t.At), t.What()),
 			facts.EventEvidence(e, "event for a pod with the same name and a different UID"))
 		f.Severity, f.State, f.Headline, f.Figures = report.Info, "made anew", "the previous pod was evicted: "+t.Headline(), evictionFigures(c, t)
+		if n := evictionCount(c); n > 1 {
+			f.Severity, f.Harm = report.Warning, float64(n)
+			f.Headline = check.Headline(fmt.Sprintf("evicted %d times: %s", n, t.Headline()))
+		}
 		if more, ok := requestUse(c, t); ok {
 			f.Remedies = []report.Remedy{more}
 		}
@@ -108,13 +108,20 @@ func evictedFinding(c *facts.Pod, t nodepressure.Eviction) report.Finding {
 		}
 	}
 	if lower, because, ok := strictThreshold(c.Node, nodepressure.FiredBy(c.Node, t).Signals...); ok {
+		if _, sized := requestUse(c, t); sized && !t.Disk() {
+			lower.Alternative = true
+		}
 		f.Remedies, f.Because = []report.Remedy{lower, {Summary: f.Remedies[0].Summary}}, append(f.Because, because)
 	}
 	if own, ok := ownDoing(t); ok {
 		f.Remedies = []report.Remedy{own}
 	}
 	if more, ok := requestUse(c, t); ok && (!t.Disk() || t.Filled() || t.Threshold == "" && wroteMuch(c, t)) {
-		f.Remedies = append([]report.Remedy{more}, f.Remedies...)
+		others := slices.DeleteFunc(f.Remedies, func(r report.Remedy) bool { return !t.Disk() && len(r.Steps) == 0 && !r.Alternative })
+		f.Remedies = append([]report.Remedy{more}, others...)
+	}
+	if n := evictionCount(c); n > 1 && len(evictionsOfName(c)) > 1 {
+		f.Headline = check.Headline(fmt.Sprintf("evicted %d times: %s", n, f.Headline))
 	}
 	diagnosis.CountOtherFailures(c, &f)
 	return f
@@ -211,54 +218,6 @@ func usedLittle(c *facts.Pod, t nodepressure.Eviction) bool {
 	return used > 0 && used < least/20
 }
 
-// requestUse asks for what the container used when it was evicted, up to its limit.
-func requestUse(c *facts.Pod, t nodepressure.Eviction) (report.Remedy, bool) {
-	name := corev1.ResourceName(t.Resource)
-	k, ok := t.Largest()
-	if used, err := resource.ParseQuantity(k.Usage); ok && k.Pod && err == nil && name == corev1.ResourceMemory && c.Object.Spec.Resources != nil {
-		want := *resource.NewQuantity((min(used.Value(), 1<<60)+fix.WholeSteps-1)&^(fix.WholeSteps-1), resource.BinarySI)
-		if limit := c.Object.Spec.Resources.Limits.Memory(); !limit.IsZero() && want.Cmp(*limit) > 0 {
-			want = *limit
-		}
-		return fix.ChangePod(c, "Raise requests.memory to the pod's usage. Pods below their request are evicted last.", corev1.ResourceList{name: want}, nil), want.Cmp(*c.Object.Spec.Resources.Requests.Memory()) > 0
-	}
-	if !ok || k.Pod || name != corev1.ResourceMemory && name != corev1.ResourceEphemeralStorage {
-		return report.Remedy{}, false
-	}
-	used, err := resource.ParseQuantity(k.Usage)
-	if err != nil {
-		return report.Remedy{}, false
-	}
-	// The pod counts as a whole, so one container's request can speak for all.
-	whose := "the container"
-	want := used.Value()
-	for _, other := range t.Consumers {
-		usage, errUsage := resource.ParseQuantity(other.Usage)
-		request, errRequest := resource.ParseQuantity(other.Request)
-		if other.Name != k.Name && !other.Pod && errUsage == nil && errRequest == nil && usage.Cmp(request) > 0 {
-			want += min(usage.Value()-request.Value(), 1<<60-min(want, 1<<60))
-			whose = "the pod"
-		}
-	}
-	why := fmt.Sprintf("Raise requests.memory to what %s used. Pods below their request are evicted last.", whose)
-	if o := c.Node.Object; o != nil && name == corev1.ResourceMemory && o.Status.Allocatable.Memory().Sign() > 0 && want > o.Status.Allocatable.Memory().Value() {
-		return report.Remedy{Summary: "Set limits.memory if this usage is unexpected. Otherwise raise requests.memory and use a larger node: usage exceeded this node's allocatable memory."}, true
-	}
-	switch {
-	case name == corev1.ResourceEphemeralStorage:
-		why = fmt.Sprintf("Write to a persistent volume instead, or raise requests.ephemeral-storage to what %s used. Pods below their request are evicted last.", whose)
-	case usedLittle(c, atMost(c, t)):
-		why = fmt.Sprintf("Raise requests.memory to what %s used, so that it is evicted last. To relieve the node, limit the pods that are far above their requests.", whose)
-	case mostOfNode(c, want) && unlimited(c, k.Name):
-		why = fmt.Sprintf("Set limits.memory if this usage is unexpected. Otherwise raise requests.memory to what %s used: pods below their request are evicted last.", whose)
-	}
-	r, ok := requestOf(c, k.Name, name, want, why)
-	if name == corev1.ResourceMemory {
-		r.Warn(report.CautionSideEffect, "Usage at the eviction is a lower bound: the pod may need more.")
-	}
-	return r, ok
-}
-
 // mostOfNode says whether so many bytes are more than half of the node's memory.
 func mostOfNode(c *facts.Pod, bytes int64) bool {
 	return c.Node.Object != nil && !c.Node.Object.Status.Capacity.Memory().IsZero() && bytes > c.Node.Object.Status.Capacity.Memory().Value()/2
@@ -266,27 +225,6 @@ func mostOfNode(c *facts.Pod, bytes int64) bool {
 
 func unlimited(c *facts.Pod, container string) bool {
 	return slices.ContainsFunc(c.Containers(), func(k facts.Container) bool { return k.Name == container && k.Resources.Limits.Memory().IsZero() })
-}
-
-// requestOf asks for so many bytes, rounded up, but no more than the limit is.
-func requestOf(c *facts.Pod, container string, name corev1.ResourceName, bytes int64, why string) (report.Remedy, bool) {
-	for _, k := range c.Containers() {
-		if k.Name != container || bytes <= 0 || bytes > 1<<60 {
-			continue
-		}
-		want := *resource.NewQuantity((bytes+fix.WholeSteps-1)&^(fix.WholeSteps-1), resource.BinarySI)
-		if limit, ok := k.Resources.Limits[name]; ok && want.Cmp(limit) > 0 {
-			want = limit
-			if bytes > limit.Value()+fix.WholeSteps {
-				why += " This container's limit caps the request, so request the rest on the other containers."
-			}
-		}
-		if has := k.Resources.Requests[name]; want.Cmp(has) <= 0 {
-			return report.Remedy{}, false
-		}
-		return fix.Change(c, container, why, corev1.ResourceList{name: want}, nil), true
-	}
-	return report.Remedy{}, false
 }
 
 // findForker is for a node that runs out of process numbers.

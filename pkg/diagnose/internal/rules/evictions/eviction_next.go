@@ -100,11 +100,12 @@ func evictionNextFinding(n *facts.Node, p nodepressure.Pressure, q evictionQueue
 	if own := newBarePod(n, pod); next.Exceeds() && own.OnlyContainerName() != "" {
 		name, sized := map[string]corev1.ResourceName{nodepressure.SignalMemory: corev1.ResourceMemory, nodepressure.SignalAllocatable: corev1.ResourceMemory, "nodefs.available": corev1.ResourceEphemeralStorage}[p.Name]
 		why := "Raise the request to match actual usage. Pods below their request are evicted last."
-		if name == corev1.ResourceMemory && mostOfNode(own, next.Usage) && unlimited(own, own.OnlyContainerName()) {
-			why = "Set limits.memory if this usage is unexpected. Otherwise raise requests.memory to match it: pods below their request are evicted last."
+		instead := ""
+		if name == corev1.ResourceMemory && mostOfNode(own, next.Usage) {
+			instead = limitInstead(own, own.OnlyContainerName())
 		}
-		if more, ok := requestOf(own, own.OnlyContainerName(), name, next.Usage, why); sized && ok {
-			f.Remedies = append([]report.Remedy{more}, f.Remedies...)
+		if more, ok := requestOf(own, own.OnlyContainerName(), name, next.Usage, next.Usage, why); sized && ok {
+			f.Remedies = append([]report.Remedy{more.WithInstead(instead)}, f.Remedies...)
 		}
 	}
 	if nodepressure.ConditionOf(p.Name) == corev1.NodeDiskPressure && p.Met() {

@@ -88,5 +88,5 @@ func reservationRemedy(n *facts.Node) (report.Remedy, bool) {
 	if spare := unused > 0 && unused >= node.Capacity/10; !okNode || !okPods || !spare {
 		return report.Remedy{}, false
 	}
-	return report.Remedy{Summary: fmt.Sprintf("Or lower kubeReserved and systemReserved: %s of the reserved memory is unused now.", check.Bytes(uint64(unused)))}, true
+	return report.Instead(fmt.Sprintf("Lower kubeReserved and systemReserved: %s of the reserved memory is unused now.", check.Bytes(uint64(unused)))), true
 }

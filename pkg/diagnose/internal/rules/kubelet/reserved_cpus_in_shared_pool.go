@@ -144,7 +144,7 @@ func (n *nodeView) reservedFinding(r reservedPool, subject report.Subject, summa
 		Summary: "Set the CPU Manager option strict-cpu-reservation=true" + gate + " to keep pods off the reserved CPUs.",
 		Steps:   change.KubeletConfig(n.Name, fields),
 		Effect:  fmt.Sprintf("The shared pool would be %s.", orEmptySet(r.pool.Difference(r.reserved))),
-		Cautions: report.Warn(report.CautionPrecondition, "Drain the node, delete cpu_manager_state and restart the kubelet to apply this. If exclusive containers then take the whole pool, other pods "+
+		Cautions: report.Warn(report.CautionPrecondition, "If exclusive containers then take the whole pool, other pods "+
 			"get no cpuset and can run on all CPUs, including exclusive ones, and the kubelet's next start fails: default cpuset cannot be empty."),
 	}}
 	nodefix.CheckGone(n.managers, &f.Remedies[0], func(after *managers.Node) bool {

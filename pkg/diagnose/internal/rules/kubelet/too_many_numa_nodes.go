@@ -47,7 +47,8 @@ func tooManyNUMANodes(n *nodeView) []report.Finding {
 				Steps:    change.KubeletConfig(n.Name, change.Field(strconv.Itoa(count), "topologyManagerPolicyOptions", "max-allowable-numa-nodes")),
 				Effect:   "The kubelet starts.",
 				Cautions: report.Warn(report.CautionSideEffect, fmt.Sprintf("Each admission evaluates all 2^%d sets of NUMA nodes, so every extra NUMA node slows it down.", count))},
-			{Summary: "Or configure fewer NUMA nodes in the firmware (sub-NUMA clustering, nodes per socket), or set topologyManagerPolicy to none.", Effect: "Policy none aligns no resources.",
+			report.Instead("Configure fewer NUMA nodes in the firmware (sub-NUMA clustering, nodes per socket)."),
+			{Alternative: true, Summary: "Set topologyManagerPolicy to none.", Effect: "Policy none aligns no resources.",
 				Steps: change.KubeletConfig(n.Name, change.Field("none", "topologyManagerPolicy"))},
 		}
 		for i := range f.Remedies {

@@ -96,7 +96,7 @@ func unevenCoreAverages(n *nodeView) []report.Finding {
 func (n *nodeView) unevenRemedies(f *report.Finding, sizes map[int]cpuset.Set, largest int, averaged, lost bool) []report.Remedy {
 	var out []report.Remedy
 	if whole, split := n.wholeReserved(); split && averaged {
-		r := nodefix.Drain(n.Node, fmt.Sprintf("Reserve whole cores (reservedSystemCPUs: %q). Then drain the node, delete cpu_manager_state and restart the kubelet.", whole), "")
+		r := nodefix.WhileDrained(n.Node, "Reserve whole cores with reservedSystemCPUs.", nodefix.DeleteCheckpoint(n.Node, "/"+n.OnNode(facts.CPUStatePath)))
 		r.Steps = n.reserveCPUs(whole).Then(r.Steps)
 		r.Effect = "Pods can still get threads of cores that other pods partly hold, so request whole cores as well."
 		out = append(out, r)
@@ -114,7 +114,7 @@ func (n *nodeView) unevenRemedies(f *report.Finding, sizes map[int]cpuset.Set, l
 		out = append(out, report.Remedy{Summary: "Run pods with exclusive CPUs only on nodes with uniform cores.", Steps: change.Cordon(n.Name)})
 	}
 	if averaged {
-		out = append(out, report.Remedy{Summary: "Or upgrade the kubelet to 1.38, which uses each core's actual size.",
+		out = append(out, report.Remedy{Alternative: true, Summary: "Upgrade the kubelet to 1.38, which uses each core's actual size.",
 			Effect: "Existing assignments remain: a CPU stays assigned twice until one of its pods is recreated."})
 	}
 	if lost {

@@ -80,7 +80,7 @@ func explainCapacity(c *facts.Pod, message string) capacity {
 			most := r.Node.Status.Allocatable[corev1.ResourcePods]
 			figures = append(figures, report.Figure{Name: "pods", Text: fmt.Sprintf("%s has %d of %d", r.Node.Name, len(r.Pods), most.Value())})
 			because = append(because, report.Evidence{Source: "api:nodes/" + r.Node.Name, Field: "status.allocatable.pods", Value: most.String(), Means: fmt.Sprintf("it has %s", check.Plural(len(r.Pods), "pod"))})
-			remedies = append(remedies, report.Remedy{Summary: raiseMaxPods(c, r.Node)})
+			remedies = append(remedies, raiseMaxPods(c, r.Node))
 		}
 	}
 	for _, name := range namedResources(c, message) {
@@ -156,24 +156,24 @@ func notReadyMessage(c *facts.Pod, name string) string {
 }
 
 // raiseMaxPods explains how to raise maxPods on the node's platform.
-func raiseMaxPods(c *facts.Pod, n *corev1.Node) string {
+func raiseMaxPods(c *facts.Pod, n *corev1.Node) report.Remedy {
 	has := func(label string) bool { _, ok := n.Labels[label]; return ok }
 	version := n.Status.NodeInfo.KubeletVersion
-	room, raise := fmt.Sprintf("Remove pods from %s, or add a node. ", n.Name), "Or raise maxPods in the kubelet's configuration and restart the kubelet."
+	room, raise := fmt.Sprintf("Remove pods from %s, or add a node.", n.Name), "Raise maxPods in the kubelet's configuration and restart the kubelet."
 	if owner := metav1.GetControllerOfNoCopy(c.Object); owner != nil && owner.Kind == "DaemonSet" {
-		room = fmt.Sprintf("Remove pods from %s, the only node that this pod can use. ", n.Name)
+		room = fmt.Sprintf("Remove pods from %s, the only node that this pod can use.", n.Name)
 	}
 	switch {
 	case has("microk8s.io/cluster"):
-		raise = "Or set --max-pods in /var/snap/microk8s/current/args/kubelet, and restart MicroK8s."
+		raise = "Set --max-pods in /var/snap/microk8s/current/args/kubelet, and restart MicroK8s."
 	case strings.Contains(version, "+k3s"), strings.Contains(version, "+rke2"):
-		raise = "Or start its agent with --kubelet-arg=max-pods=N."
+		raise = "Start the node's agent with --kubelet-arg=max-pods=N."
 	case strings.Contains(version, "-eks"), has("eks.amazonaws.com/nodegroup"):
-		raise = "Or raise maxPods on new nodes, with prefix delegation (ENABLE_PREFIX_DELEGATION of the VPC CNI) or larger instances."
+		raise = "Raise maxPods on new nodes, with prefix delegation (ENABLE_PREFIX_DELEGATION of the VPC CNI) or larger instances."
 	case strings.Contains(version, "-gke."), has("kubernetes.azure.com/agentpool"), has("agentpool"):
-		raise = "Or create a node pool with a higher maxPods; that of an existing pool cannot be changed."
+		raise = "Create a node pool with a higher maxPods; that of an existing pool cannot be changed."
 	}
-	return room + raise
+	return report.Remedy{Summary: room}.WithInstead(raise)
 }
 
 // verifiableFromNodes reports whether every reason of the scheduler can be checked again from the nodes' resources, labels and taints.

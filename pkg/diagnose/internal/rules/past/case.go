@@ -59,9 +59,9 @@ func (c *Pod) raised(container string, r corev1.ResourceName, limitReached float
 		now, bounded := k.Resources.Limits[r]
 		switch {
 		case !bounded || now.IsZero():
-			return report.Remedy{Summary: fmt.Sprintf("No change is needed: newer pods have no %s limit.", r)}, true
+			return report.Remedy{NoChange: true, Summary: fmt.Sprintf("No change is needed: newer pods have no %s limit.", r)}, true
 		case now.AsApproximateFloat64() > 1.01*limitReached:
-			return report.Remedy{Summary: fmt.Sprintf("No change is needed if that is enough: newer pods have a %s limit of %s.", r, now.String())}, true
+			return report.Remedy{NoChange: true, Summary: fmt.Sprintf("No change is needed if that is enough: newer pods have a %s limit of %s.", r, now.String())}, true
 		}
 	}
 	return report.Remedy{}, false

@@ -96,7 +96,7 @@ func (c *Pod) moreMemory(f *report.Finding, container string, last end, count in
 	replicas := memsize.Replicas{Count: n.replicas, Peak: uint64(min(n.healthyPeak, 1<<60))}
 	r, ok := c.raise(container, last.limit == podLimit, last.size, memsize.Need{Replicas: replicas})
 	if !ok {
-		r.Summary = "No change is needed: the container no longer has a memory limit."
+		r = report.NoChange("No change is needed: the container no longer has a memory limit.")
 	}
 	r.Effect = strings.TrimSpace(r.Effect + " " + c.basis(n, count))
 	f.Remedies = []report.Remedy{r}
@@ -110,7 +110,7 @@ func (c *Pod) raise(container string, podLevel bool, reached float64, need memsi
 		return report.Remedy{}, false
 	}
 	if now := containers[i].Resources.Limits.Memory(); !podLevel && now.AsApproximateFloat64() >= 1.5*reached {
-		return report.Remedy{Summary: fmt.Sprintf("No change is needed if that is enough: limits.memory is now %s.", now)}, true
+		return report.Remedy{NoChange: true, Summary: fmt.Sprintf("No change is needed if that is enough: limits.memory is now %s.", now)}, true
 	}
 	if r, ok := c.raised(container, corev1.ResourceMemory, reached); ok && !podLevel {
 		return r, true

@@ -306,8 +306,8 @@ func pidsOrigin(c *facts.Pod, l pidsLevel) (origin string, remedy report.Remedy,
 		return "the node runs inside that cgroup, and no kubelet setting raises its limit", nodeContainerPIDs(c.Node), nil
 	default:
 		return "all pods in that cgroup share the limit", report.Remedy{
-			Summary: "Set podPidsLimit so that one pod cannot use all PIDs. Or reserve fewer PIDs (systemReserved, kubeReserved), or raise kernel.pid_max and kernel.threads-max.",
-		}, nil
+			Summary: "Set podPidsLimit so that one pod cannot use all PIDs.",
+		}.WithInstead("Reserve fewer PIDs in systemReserved and kubeReserved.").WithInstead("Raise kernel.pid_max and kernel.threads-max."), nil
 	}
 }
 

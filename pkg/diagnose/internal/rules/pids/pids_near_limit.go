@@ -50,7 +50,7 @@ func nearLimitFinding(c *facts.Pod, l pidsLevel) report.Finding {
 	f.Figures = []report.Figure{{Name: "tasks", Share: &share, Text: fmt.Sprintf("%d of %d are in use", *l.Current, l.Max.Bytes)}}
 	f.Because = append(pidsFiles(c, l), because...)
 	f.Arithmetic = fmt.Sprintf("%d / %d = %s", *l.Current, l.Max.Bytes, check.Percent(share))
-	f.Remedies = []report.Remedy{remedy, {Summary: "Or look for a process or thread leak: per-request thread pools, unreaped children or hanging probes."}}
+	f.Remedies = []report.Remedy{remedy, report.Instead("Look for a process or thread leak: per-request thread pools, unreaped children or hanging probes.")}
 	return f
 }
 

@@ -71,10 +71,10 @@ func (c *podView) conflict(f *report.Finding, other managers.Allocator) {
 		f.Because = append(f.Because, c.ConfigEvidence("cpuManagerPolicy", "static", "the kubelet writes the cpuset of every container"))
 	}
 	f.Remedies = []report.Remedy{{
-		Summary:  "Drain the node, set cpuManagerPolicy: none, delete cpu_manager_state and restart the kubelet.",
+		Summary:  fmt.Sprintf("Turn the static CPU Manager off, so that only %s sets cpusets.", other),
 		Steps:    change.KubeletConfig(c.Node.Name, change.Field("none", "cpuManagerPolicy")),
 		Cautions: report.Warn(report.CautionPrecondition, "The kubelet then gives no pod exclusive CPUs. It does not start with the old cpu_manager_state."),
-	}, {Summary: fmt.Sprintf("Or keep the static policy, and remove %s from this node.", other)}}
+	}, report.Instead(fmt.Sprintf("Keep the static policy, and remove %s from this node.", other))}
 }
 
 func (c *podView) checkDriver() report.Remedy {

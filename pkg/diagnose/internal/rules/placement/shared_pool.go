@@ -79,7 +79,7 @@ func (c *podView) toOwnCPUs(f *report.Finding, k facts.Container) {
 	case report.SharedPolicyNone:
 		if guaranteed && alloc.IsWhole(*request) {
 			f.Headline = "no exclusive CPUs: cpuManagerPolicy is none"
-			f.Remedies = []report.Remedy{{Summary: wish + "set cpuManagerPolicy: static and reservedSystemCPUs on the kubelet. Drain the node and delete cpu_manager_state first.",
+			f.Remedies = []report.Remedy{{Summary: wish + "set cpuManagerPolicy: static and reservedSystemCPUs on the kubelet.",
 				Steps: change.KubeletConfig(c.Node.Name, map[string]any{"cpuManagerPolicy": "static", "reservedSystemCPUs": "0"})}}
 		}
 	case report.SharedNotGuaranteed:

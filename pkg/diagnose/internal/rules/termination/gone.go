@@ -47,22 +47,23 @@ func preemptor(c *facts.Pod) (text string, because report.Evidence) {
 // evictor is a program that evicts pods and writes an event about each.
 type evictor struct {
 	reason, component string
-	headline, fix     string
+	headline          string
+	fix               report.Remedy
 }
 
 // key identifies the evictor in a finding.
 func (e evictor) key() string { return cmp.Or(e.component, e.reason) }
 
 // An eviction terminates a pod before its replacement exists. Two replicas and a PodDisruptionBudget keep one available.
-const twoReplicas = "Run two replicas with a PodDisruptionBudget that allows one disruption. "
+var twoReplicas = report.Remedy{Summary: "Run two replicas with a PodDisruptionBudget that allows one disruption."}
 
 var evictors = []evictor{
-	{"ScaleDown", "cluster-autoscaler", "", ""}, // worded by byAutoscaler
-	{"Evicted", "karpenter", "", ""},
-	{"Disrupted", "karpenter", "deleted by Karpenter when the node's terminationGracePeriod expired", "Raise the NodePool's terminationGracePeriod, or make the pod finish sooner."},
-	{"EvictedByVPA", "", "evicted by the Vertical Pod Autoscaler to apply new requests", twoReplicas + "Or set the VerticalPodAutoscaler's updateMode to Initial."},
-	{"Descheduled", "", "evicted by the descheduler to move it to another node", twoReplicas + "Or annotate the pod template to exclude it from descheduling."},
-	{"Evicted", "kubelet", "evicted by the kubelet because of node pressure", "Set requests that cover the pod's usage, so that other pods are evicted first. Check what exhausts the node."},
+	{"ScaleDown", "cluster-autoscaler", "", report.Remedy{}}, // worded by byAutoscaler
+	{"Evicted", "karpenter", "", report.Remedy{}},
+	{"Disrupted", "karpenter", "deleted by Karpenter when the node's terminationGracePeriod expired", report.Remedy{Summary: "Raise the NodePool's terminationGracePeriod, or make the pod finish sooner."}},
+	{"EvictedByVPA", "", "evicted by the Vertical Pod Autoscaler to apply new requests", twoReplicas.WithInstead("Set the VerticalPodAutoscaler's updateMode to Initial.")},
+	{"Descheduled", "", "evicted by the descheduler to move it to another node", twoReplicas.WithInstead("Annotate the pod template to exclude it from descheduling.")},
+	{"Evicted", "kubelet", "evicted by the kubelet because of node pressure", report.Remedy{Summary: "Set requests that cover the pod's usage, so that other pods are evicted first. Check what exhausts the node."}},
 }
 
 // evictedBy returns the latest eviction event and the component that wrote it.
@@ -104,7 +105,7 @@ func Gone(c *facts.Pod) []report.Finding {
 		f := report.NewFinding(report.PodDisrupted, report.Proven, c.Subject(""), fmt.Sprintf("The pod no longer exists: it was %s.", by.headline), facts.EventEvidence(e, "event from the evicting component"))
 		f.Reason, f.Key = "EvictionByEvictionAPI", by.key()
 		f.State, f.Headline = "gone", by.headline
-		f.Remedies = []report.Remedy{{Summary: by.fix}}
+		f.Remedies = []report.Remedy{by.fix}
 		addTime(&f, e)
 		f.Figures = append(f.Figures, report.FigureMessage.Row(check.Clip(e.Message)))
 		return []report.Finding{f}

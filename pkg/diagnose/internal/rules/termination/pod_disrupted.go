@@ -77,7 +77,7 @@ func podDisrupted(c *facts.Pod) []report.Finding {
 		f.Figures, f.Because = []report.Figure{{Name: "preemptor", Text: by}}, append(f.Because, e)
 	}
 	if e, by, ok := evictedBy(c); reason == "EvictionByEvictionAPI" && ok {
-		f.Key, f.Headline, remedy.Summary = by.key(), by.headline, by.fix
+		f.Key, f.Headline, remedy = by.key(), by.headline, by.fix
 		f.Because = append(f.Because, facts.EventEvidence(e, "event from the evicting component"))
 	}
 	if reason == "DeletionByTaintManager" {

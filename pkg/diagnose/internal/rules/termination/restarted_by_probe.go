@@ -121,7 +121,7 @@ func sigtermFinding(c *facts.Pod, k facts.Container, end *corev1.ContainerStateT
 	if s, ok := exits.RestartedForChange(c, k, end); ok {
 		f.Summary = fmt.Sprintf("Container %s exited on SIGTERM at %s (exit code 143): %s.", k.Name, check.UTC(end.FinishedAt.Time), s.Headline)
 		f.Reason, f.ShortFix = s.Reason, s.ShortFix
-		f.Headline, f.Because, f.Remedies = s.Headline, append(f.Because, s.Event), []report.Remedy{{Summary: s.Fix}}
+		f.Headline, f.Because, f.Remedies = s.Headline, append(f.Because, s.Event), []report.Remedy{report.NoChange(s.Fix)}
 		return f
 	}
 	f.Headline = "SIGTERM (exit code 143) from an unknown sender"

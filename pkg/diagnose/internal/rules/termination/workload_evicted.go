@@ -44,7 +44,7 @@ func workloadEvicted(c *facts.Pod) []report.Finding {
 		facts.EventEvidence(*last.Event, "pod "+last.Event.InvolvedObject.Name+", whose name is one of this workload's"))
 	f.Reason, f.Key, f.Headline, f.Harm = reason, ref.Name, headline, float64(len(evictions))
 	f.Figures = []report.Figure{{Name: "evicted", Text: c.Clocks(times)}}
-	f.Remedies = []report.Remedy{{Summary: protection(last)}}
+	f.Remedies = []report.Remedy{protection(last)}
 	if c.Node.Object != nil && reason != turnover.ScaleDown {
 		if pool := c.Node.Object.Labels[karpenter.NodePoolLabel]; pool != "" {
 			f.Remedies = slices.Insert(f.Remedies, 0, report.Remedy{Summary: "Find out why the NodePool replaces its nodes, and how to slow that down.",
@@ -77,14 +77,14 @@ func earlierEvictions(c *facts.Pod) []turnover.Eviction {
 }
 
 // protection is what keeps a workload available through such an eviction.
-func protection(e turnover.Eviction) string {
+func protection(e turnover.Eviction) report.Remedy {
 	switch {
 	case e.Reason == turnover.ScaleDown:
-		return twoReplicas + "Or annotate the pod template with cluster-autoscaler.kubernetes.io/safe-to-evict: \"false\"."
+		return twoReplicas.WithInstead(`Annotate the pod template with cluster-autoscaler.kubernetes.io/safe-to-evict: "false".`)
 	case turnover.Forceful(e.Reason):
-		return twoReplicas + "No disruption budget or karpenter.sh/do-not-disrupt annotation keeps such a node."
+		return report.Remedy{Summary: twoReplicas.Summary + " No disruption budget or karpenter.sh/do-not-disrupt annotation keeps such a node."}
 	}
-	return twoReplicas + "Or annotate the pod template with karpenter.sh/do-not-disrupt: \"true\"."
+	return twoReplicas.WithInstead(`Annotate the pod template with karpenter.sh/do-not-disrupt: "true".`)
 }
 
 // byAutoscaler words an eviction by Karpenter or Cluster Autoscaler.

@@ -26,7 +26,8 @@
 - reason: UnmappedUID
   pattern: '(?i)lchown\b.*operation not permitted|cannot be mapped to a host ID|insufficient UIDs'
   confidence: likely
-  fix: A rootless runtime may need more IDs (/etc/subuid and /etc/subgid). Or build the image with lower UIDs.
+  fix: A rootless runtime may need more IDs (/etc/subuid and /etc/subgid).
+  instead: Build the image with lower UIDs.
   shortFix: extend subuid and subgid
   examples:
     - 'failed to extract layer sha256:1: mount callback failed on /x: failed to Lchown "/y" for UID 9 , GID 9: operation not permitted'
@@ -99,7 +100,8 @@
 - reason: RegistryTokenExpired
   pattern: 'authorization token has expired'
   headline: the registry token has expired
-  fix: 'Renew the token in the pull secret: an ECR token lasts 12 hours. Or let the node''s IAM role read ECR, which needs no secret.'
+  fix: 'Renew the token in the pull secret: an ECR token lasts 12 hours.'
+  instead: 'Let the node''s IAM role read ECR, which needs no secret.'
   shortFix: renew the pull secret
   examples:
     - 'denied: Your authorization token has expired. Reauthenticate and try again.'

@@ -1,0 +1,53 @@
+package nodefix
+
+import (
+	"slices"
+	"time"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+)
+
+// checkpointFields are the settings with whose change the kubelet rejects a manager's checkpoint.
+var checkpointFields = []struct {
+	file   string
+	fields []string
+}{
+	{facts.CPUStatePath, []string{"cpuManagerPolicy", "reservedSystemCPUs", "strict-cpu-reservation"}},
+	{facts.MemoryStatePath, []string{"memoryManagerPolicy", "reservedMemory"}},
+}
+
+// WithKubeletSteps completes a remedy that starts with an edit of the kubelet's configuration: it names the file, and adds the steps
+// by which the edit takes effect. They are manual, because as commands they could be run without the edit. A remedy that names its place
+// is complete, and one with commands lacks only the place.
+func WithKubeletSteps(s *snapshot.Snapshot, r report.Remedy) report.Remedy {
+	if s == nil || len(r.Steps) == 0 || r.Steps[0].Place != "" {
+		return r
+	}
+	edit, ok := ConfigEdit(r.Steps[:1])
+	if !ok {
+		return r
+	}
+	n := facts.NewNode(s, edit.Name, time.Time{})
+	settings, _ := n.KubeletSettings()
+	set, rest := r.Steps[:1].In(settings+" on node "+n.Name), r.Steps[1:]
+	var files []string
+	for _, checkpoint := range checkpointFields {
+		if slices.ContainsFunc(checkpoint.fields, edit.Touches) {
+			files = append(files, "/"+n.OnNode(checkpoint.file))
+		}
+	}
+	_, up, known := n.Ready()
+	switch down := known && !up; {
+	case rest.Runnable():
+	case len(files) == 0 || down: // a kubelet that does not start has its own finding if it rejects a checkpoint
+		set = set.Then(change.ByHand("Restart the kubelet."))
+	default:
+		set = set.Then(change.ByHand("Drain the node, delete "+check.Join(files)+", and restart the kubelet."), change.ByHand("Uncordon the node."))
+	}
+	r.Steps = set.Then(rest)
+	return r
+}

@@ -1,0 +1,106 @@
+package admission
+
+import (
+	"fmt"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+
+	"github.com/noderes/kubectl-noderes/pkg/alloc/node"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// largeCut is the share of a request above which a workload is unlikely to run as before.
+const largeCut = 0.25
+
+// withCut records the share of its request that a container loses. An init container that runs only at the start loses nothing.
+func withCut(r report.Remedy, pod *corev1.Pod, container string, name corev1.ResourceName, q resource.Quantity) report.Remedy {
+	for _, k := range facts.ContainersOf(pod) {
+		was := k.Resources.Requests[name]
+		if runsOnce := k.Init && !k.Sidecar; k.Name != container || runsOnce || was.Cmp(q) <= 0 {
+			continue
+		}
+		if r.Cut = 1 - q.AsApproximateFloat64()/was.AsApproximateFloat64(); r.Cut > largeCut {
+			r.Summary = check.Sentences(r.Summary, fmt.Sprintf("That is %.0f%% less than %s.", 100*r.Cut, &was))
+			r.Warn(report.CautionSideEffect, fmt.Sprintf("Container %s may not work with so much less.", container))
+		}
+	}
+	return r
+}
+
+// loss orders the remedies of a rejected pod by what its workload gives up.
+type loss int
+
+const (
+	podKeepsSize loss = iota
+	kubeletSetting
+	smallCut
+	adviceOnly
+	anotherNode
+	cutByMuch
+)
+
+func lossOf(r report.Remedy) loss {
+	switch {
+	case r.Cut > largeCut:
+		return cutByMuch
+	case r.Cut > 0:
+		return smallCut
+	case editsKubelet(r):
+		return kubeletSetting
+	case asksNodes(r):
+		return anotherNode
+	case len(r.Steps) == 0 && r.Intent == nil:
+		return adviceOnly
+	}
+	return podKeepsSize
+}
+
+// rankByLoss puts the remedies that keep the pod's size first. A cut is only an alternative to them, and a large one to any other remedy.
+func rankByLoss(remedies []report.Remedy) []report.Remedy {
+	var ranked []report.Remedy
+	for _, r := range remedies { // several causes can propose the same
+		if len(r.Steps) == 0 || !slices.ContainsFunc(ranked, func(other report.Remedy) bool { return other.Steps.Equal(r.Steps) }) {
+			ranked = append(ranked, r)
+		}
+	}
+	slices.SortStableFunc(ranked, func(a, b report.Remedy) int { return int(lossOf(a) - lossOf(b)) })
+	first := slices.IndexFunc(ranked, func(r report.Remedy) bool { return !check.Failed(r) })
+	if first < 0 {
+		return ranked
+	}
+	least := lossOf(ranked[first])
+	for i, r := range ranked {
+		if own := lossOf(r); own > least && (r.Cut > 0 || own == kubeletSetting) {
+			ranked[i].Alternative = true
+		}
+	}
+	return ranked
+}
+
+// orderRemedies list the rejected container first, if the node then admits the pod.
+func (a *admissionReplay) orderRemedies(n *nodeView, container string) []report.Remedy {
+	i := slices.IndexFunc(a.pod.Spec.Containers, func(k corev1.Container) bool { return k.Name == container })
+	if i <= 0 {
+		return nil
+	}
+	pod := a.pod.DeepCopy()
+	all := pod.Spec.Containers
+	pod.Spec.Containers = slices.Concat(all[i:i+1], all[:i], all[i+1:])
+	if !n.wouldAdmit(a.remedied(), node.Pod{Pod: pod}) {
+		return nil
+	}
+	names := func(containers []corev1.Container) (out []string) {
+		for _, k := range containers {
+			out = append(out, k.Name)
+		}
+		return out
+	}
+	r := fix.Reorder(a.object, fmt.Sprintf("List container %s first, so that the kubelet places it before %s.", container, check.Join(names(all[:i]))), names(all), names(pod.Spec.Containers))
+	r.Effect, r.Check = replayedEffect, a.admitted()
+	return []report.Remedy{r}
+}

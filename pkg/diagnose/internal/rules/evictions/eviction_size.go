@@ -1,0 +1,168 @@
+package evictions
+
+import (
+	"fmt"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/noderes/kubectl-noderes/pkg/cgroup/eviction"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/nodepressure"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// repeatedEvictions is the number of evictions from which they are a pattern.
+const repeatedEvictions = 3
+
+// maxUsage bounds the figures in an untrusted message.
+const maxUsage = 1 << 56
+
+// requestUse raises the request of the container that used the most above its usage at the eviction, which is a lower bound of its need.
+func requestUse(c *facts.Pod, t nodepressure.Eviction) (report.Remedy, bool) {
+	name := corev1.ResourceName(t.Resource)
+	k, named := t.Largest()
+	usage, err := resource.ParseQuantity(k.Usage)
+	if requestable := name == corev1.ResourceMemory || name == corev1.ResourceEphemeralStorage; !named || err != nil || !requestable {
+		return report.Remedy{}, false
+	}
+	used, whose := min(usage.Value(), maxUsage), "the container"
+	if excess := othersExcess(t, k.Name); excess > 0 || k.Pod { // the kubelet ranks the pod as a whole
+		used, whose = used+excess, "the pod"
+	}
+	if used <= 0 {
+		return report.Remedy{}, false
+	}
+	want := int64(memsize.WithHeadroom(uint64(used)))
+	why := fmt.Sprintf("Raise requests.%s above the %s that %s used, because pods below their request are evicted last.", name, check.Bytes(uint64(used)), whose)
+	if name != corev1.ResourceMemory {
+		r, ok := requestOf(c, k.Name, name, used, want, why)
+		return r.WithInstead("Write the data to a persistent volume."), ok
+	}
+	if reason := needsLargerNode(c, k.Name, used); reason != "" {
+		r := report.Remedy{Short: "use a larger node", Summary: fmt.Sprintf("Run the pod on a larger node, with requests.memory of %s: %s.", memsize.Quantity(uint64(want)), reason)}
+		return r.WithInstead(limitInstead(c, k.Name)), true
+	}
+	if room, known := roomOnEmptyNode(c, k.Name); known && want > room {
+		want, why = room&^(fix.WholeSteps-1), why+" No more fits on this type of node."
+	}
+	if k.Pod {
+		return podRequestOf(c, want, why)
+	}
+	r, ok := requestOf(c, k.Name, name, used, want, why)
+	switch {
+	case usedLittle(c, atMost(c, t)):
+		r.Warn(report.CautionSideEffect, "The kubelet then evicts other pods first: limit those that are far above their requests.")
+	case mostOfNode(c, used):
+		r = r.WithInstead(limitInstead(c, k.Name))
+	}
+	return r, ok
+}
+
+// othersExcess is how much the other containers used above their requests.
+func othersExcess(t nodepressure.Eviction, container string) (excess int64) {
+	for _, other := range t.Consumers {
+		usage, errUsage := resource.ParseQuantity(other.Usage)
+		request, errRequest := resource.ParseQuantity(other.Request)
+		if parsed := errUsage == nil && errRequest == nil; parsed && other.Name != container && !other.Pod {
+			excess = min(excess+min(max(usage.Value()-request.Value(), 0), maxUsage), maxUsage)
+		}
+	}
+	return excess
+}
+
+// limitInstead is the alternative for a container that should not have used so much. It is "" if the container has a limit.
+func limitInstead(c *facts.Pod, container string) string {
+	if !unlimited(c, container) {
+		return ""
+	}
+	return fmt.Sprintf("If %s should not use so much, set limits.memory to what it should use.", container)
+}
+
+// roomOnEmptyNode is the most memory that a container can request on this type of node, beside the daemons and its pod's other containers.
+func roomOnEmptyNode(c *facts.Pod, container string) (room int64, known bool) {
+	if c.Node.Object == nil || c.Node.Object.Status.Allocatable.Memory().Sign() <= 0 {
+		return 0, false
+	}
+	room = c.Node.Object.Status.Allocatable.Memory().Value()
+	if fit, known := c.FitOn(c.Node.Object, c.Object); known {
+		room = fit.Emptied().Free(corev1.ResourceMemory)
+	}
+	for _, k := range c.Containers() {
+		if runsBeside := !k.Init || k.Sidecar; runsBeside && k.Name != container && c.Object.Spec.Resources == nil {
+			room -= k.Resources.Requests.Memory().Value()
+		}
+	}
+	return room, true
+}
+
+// needsLargerNode returns why no request helps on this type of node, or "".
+func needsLargerNode(c *facts.Pod, container string, used int64) string {
+	room, known := roomOnEmptyNode(c, container)
+	const minHeadroom = 20 // a twentieth
+	switch count := evictionCount(c); {
+	case !known:
+	case used+used/minHeadroom > room:
+		return fmt.Sprintf("it used %s, and this type of node has %s for it", check.Bytes(uint64(used)), check.Bytes(uint64(max(room, 0))))
+	case count >= repeatedEvictions && int64(memsize.WithHeadroom(uint64(used))) > room:
+		return fmt.Sprintf("it was evicted %d times, and this type of node has only %s for it", count, check.Bytes(uint64(room)))
+	}
+	return ""
+}
+
+// evictionsOfName are the kubelet's eviction events for this pod and for earlier ones of its name, as a StatefulSet creates them.
+func evictionsOfName(c *facts.Pod) []corev1.Event {
+	events := c.EventsOf(func(e *corev1.Event) bool {
+		return e.InvolvedObject.Kind == "Pod" && e.InvolvedObject.Namespace == c.Object.Namespace && e.InvolvedObject.Name == c.Object.Name
+	}, facts.ReasonEvicted)
+	return slices.DeleteFunc(slices.Clone(events), func(e corev1.Event) bool { return eviction.ParseMessage(e.Message).Kind != eviction.NodeLow })
+}
+
+// evictionCount counts the pods of this name, and the other pods of the workload on this node, that node pressure evicted.
+func evictionCount(c *facts.Pod) int {
+	evicted := map[types.UID]bool{}
+	for _, e := range evictionsOfName(c) {
+		evicted[e.InvolvedObject.UID] = true
+	}
+	for _, p := range facts.ReplicasOf(c) {
+		if p.Status.Reason == facts.ReasonEvicted && p.Spec.NodeName == c.Node.Name {
+			evicted[p.UID] = true
+		}
+	}
+	return len(evicted)
+}
+
+func podRequestOf(c *facts.Pod, bytes int64, why string) (report.Remedy, bool) {
+	shared := c.Object.Spec.Resources
+	if shared == nil {
+		return report.Remedy{}, false
+	}
+	want := *resource.NewQuantity(bytes, resource.BinarySI)
+	if limit := shared.Limits.Memory(); !limit.IsZero() && want.Cmp(*limit) > 0 {
+		want = *limit
+	}
+	return fix.ChangePod(c, why, corev1.ResourceList{corev1.ResourceMemory: want}, nil), want.Cmp(*shared.Requests.Memory()) > 0
+}
+
+// requestOf requests an amount for a container that used so much, rounded up, but no more than its limit.
+func requestOf(c *facts.Pod, container string, name corev1.ResourceName, used, bytes int64, why string) (report.Remedy, bool) {
+	k, ok := c.ContainerNamed(container)
+	if !ok || bytes <= 0 || bytes > 1<<60 {
+		return report.Remedy{}, false
+	}
+	want := *resource.NewQuantity((bytes+fix.WholeSteps-1)&^(fix.WholeSteps-1), resource.BinarySI)
+	if limit, ok := k.Resources.Limits[name]; ok && want.Cmp(limit) > 0 {
+		if want = limit; used > limit.Value()+fix.WholeSteps {
+			why += " This container's limit caps the request, so request the rest on the other containers."
+		}
+	}
+	if want.Cmp(k.Resources.Requests[name]) <= 0 {
+		return report.Remedy{}, false
+	}
+	return fix.Change(c, container, why, corev1.ResourceList{name: want}, nil), true
+}
