@@ -56,6 +56,8 @@ type TopCPU struct {
 	Period    *uint64       `json:"period,omitempty"`
 	Throttled *TopThrottled `json:"throttled,omitempty"`
 	Waiting   *TopWaiting   `json:"waiting,omitempty"`
+	// Source is set if Used is from the Metrics API.
+	Source string `json:"source,omitempty"`
 }
 
 // TopThrottled is how many of its periods a quota cut short: of the cgroups on

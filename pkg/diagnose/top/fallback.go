@@ -75,7 +75,7 @@ func (m metricsAPI) fill(r *report.TopPod, pod *corev1.Pod) {
 	usage := m()[kubeletstats.Cgroup{Namespace: r.Namespace, Pod: r.Name, Container: r.Container}]
 	if cpu, ok := usage[corev1.ResourceCPU]; ok && cpu.Sign() >= 0 && r.CPU.Used == nil {
 		cpus := cpu.AsApproximateFloat64()
-		r.CPU.Used, r.CPU.Over = &cpus, report.OverKubelet
+		r.CPU.Used, r.CPU.Over, r.CPU.Source = &cpus, report.OverKubelet, "api:"+kubeletstats.PodMetrics
 	}
 	if memory, ok := usage[corev1.ResourceMemory]; ok && memory.Value() >= 0 && r.Memory.Current == nil {
 		setMemory(r, pod, uint64(memory.Value()))

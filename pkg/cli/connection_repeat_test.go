@@ -1,0 +1,65 @@
+package cli
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+)
+
+func TestCommandsRepeatTheConnection(t *testing.T) {
+	connection := []string{"--context", "prod", "--as", "jane", "--token", "hunter2", "--server", "https://jane:hunter2@example.com"}
+	for _, question := range []string{"explain pod shop/oom --from demo", "explain deploy/checkout --from demo/shop", "scan -A --from demo/shop", "plan --from demo/fleet"} {
+		for _, format := range []string{"wide", "markdown", "json"} {
+			out, _ := run(t, ExitReport, append(strings.Fields(question+" -o "+format), connection...)...)
+			out = strings.ReplaceAll(strings.ReplaceAll(out, "\\\n", ""), `\n`, "\n")
+			if question[:4] == "scan" && format == "markdown" {
+				continue // a table without commands
+			}
+			commands := strings.Count(out, "kubectl -") + strings.Count(out, "kubectl noderes verify")
+			if named := strings.Count(out, "--context prod"); commands == 0 || named < commands || strings.Contains(out, "kubectl -n") {
+				t.Errorf("%s -o %s: %d of %d commands name the context:\n%s", question, format, named, commands, out)
+			}
+			if strings.Contains(out, "hunter2") || !strings.Contains(out, "--token") {
+				t.Errorf("%s -o %s: the token is printed, or not asked for:\n%s", question, format, out)
+			}
+		}
+	}
+}
+
+func TestBundleNamesItsContext(t *testing.T) {
+	config, bundle := liveCluster(t, nil), filepath.Join(t.TempDir(), "b.tar.gz")
+	run(t, ExitReport, "collect", "pod/web-0", "-o", bundle, "--kubeconfig", config, "--access=api")
+	s, err := snapshot.Open(bundle)
+	if err != nil {
+		t.Fatal(err)
+	}
+	context := s.Manifest().Context
+	if text, _ := os.ReadFile(config); context == "" || !strings.Contains(string(text), context) {
+		t.Fatalf("the bundle has the context %q", context)
+	}
+	for flags, want := range map[string]string{"": "--context " + context, "--context=other": "--context other", "--cluster=other": "web-0 --cluster other"} {
+		out, _ := run(t, ExitReport, append([]string{"explain", "pod", "web-0", "-o", "json", "--from", bundle}, strings.Fields(flags)...)...)
+		if !strings.Contains(out, want) || strings.Contains(out, config) {
+			t.Errorf("%q: no %q, or a local path, in\n%s", flags, want, out)
+		}
+	}
+}
+
+func TestExplainIsSuggested(t *testing.T) {
+	for args, want := range map[string]string{
+		"deploy/web -n shop":               "kubectl noderes explain deploy/web -n shop",
+		"explain dir/pod.yaml --from demo": "--from dir/pod.yaml",
+		"scan -f pods.json":                "--from FILE",
+	} {
+		if _, errOut := run(t, ExitError, strings.Fields(args)...); !strings.Contains(errOut, want) {
+			t.Errorf("%s: %s", args, errOut)
+		}
+	}
+	short, _ := run(t, ExitReport, "explain", "-l", "app=search", "--from", "demo/shop")
+	if long, _ := run(t, ExitReport, "explain", "pods", "-l", "app=search", "--from", "demo/shop"); short != long {
+		t.Errorf("explain -l differs from explain pods -l:\n%s", short)
+	}
+}
