@@ -183,27 +183,33 @@ func (w *fieldWalker) list(path []segment, old any, patch []any) {
 		}
 	case len(all) == 0, slices.ContainsFunc(all, isScalar):
 		w.leaf(path, old, patch)
-	case len(was) == len(patch):
-		for i := range patch {
-			w.walk(at(strconv.Itoa(i)), was[i], patch[i], true)
+	case len(was) == len(patch), len(was) < len(patch) && slices.ContainsFunc(was, func(item any) bool { return !hasItem(patch, item) }):
+		for i, item := range patch { // items were edited in place, and any new ones appended
+			if i < len(was) {
+				w.walk(at(strconv.Itoa(i)), was[i], item, true)
+			} else {
+				w.leaf(at(strconv.Itoa(i)), nil, item)
+			}
 		}
 	default:
 		w.addedAndRemoved(at, was, patch)
 	}
 }
 
+func hasItem(list []any, item any) bool {
+	return slices.ContainsFunc(list, func(other any) bool { return reflect.DeepEqual(other, item) })
+}
+
 // addedAndRemoved compares lists of different lengths, whose items have no identity but their content.
 func (w *fieldWalker) addedAndRemoved(at func(item string) []segment, old, patch []any) {
-	has := func(list []any, item any) bool {
-		return slices.ContainsFunc(list, func(other any) bool { return reflect.DeepEqual(other, item) })
-	}
+
 	for i, item := range old {
-		if !has(patch, item) {
+		if !hasItem(patch, item) {
 			w.leaf(at(strconv.Itoa(i)), item, nil)
 		}
 	}
 	for i, item := range patch {
-		if !has(old, item) {
+		if !hasItem(old, item) {
 			w.leaf(at(strconv.Itoa(i)), nil, item)
 		}
 	}

@@ -40,7 +40,7 @@ func (s Steps) Instructions(i int) (sentence, yaml string) {
 	}
 	first := step.Edits[0]
 	if yaml = s.snippetOf(step); yaml != "" {
-		return "Merge this into " + cmp.Or(step.Place, "the source of "+first.Object.String()) + ":", yaml
+		return "Merge this into " + cmp.Or(step.Place, "the source named above") + ":", yaml
 	}
 	place := first.Object.String()
 	if first.Kind == KubeletKind {

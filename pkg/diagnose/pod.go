@@ -118,7 +118,8 @@ func describePod(c *facts.Pod, findings []report.Finding, d *check.Draft) {
 	if coverage.Healthy(c, findings) {
 		coverage.DescribeHealthy(c, findings, d)
 	} else {
-		d.Status = statusOf(c, d.Subject.Container).line(d.Heading())
+		status := statusOf(c, d.Subject.Container)
+		d.Status = status.line(d.Heading()) + status.reconciled(d.Finding)
 		for i, f := range findings { // the status has the exit code and the restarts
 			findings[i].Repeats = f.Repeats || !f.Lead && f.Subject == d.Subject && termination.RestatesStatus(f)
 		}

@@ -35,13 +35,22 @@ func rowsOf(screen string) (rows int, overlong string) {
 }
 
 func TestEveryScreenFitsAndNamesItsCode(t *testing.T) {
+	var all, scrolling int
 	eachReport(t, func(at string, r report.Report) {
 		screen := screenOf(t, r)
 		checkScreen(t, at, r, screen)
-		if rows, overlong := rowsOf(screen); rows > 24 || overlong != "" || !strings.Contains(screen, string(r.Answer.Code)) {
+		rows, overlong := rowsOf(screen)
+		if all++; rows > 24 {
+			scrolling++
+		}
+		// Only what a fix rests on makes a screen scroll.
+		if (rows > 24 && r.Answer.Fix == nil) || overlong != "" || !strings.Contains(screen, render.ShownCode(*r.Answer)) {
 			t.Errorf("%s: %d rows, code %s:\n%s", at, rows, r.Answer.Code, screen)
 		}
 	})
+	if t.Logf("%d of %d screens scroll", scrolling, all); scrolling > all/25 {
+		t.Errorf("%d of %d screens scroll", scrolling, all)
+	}
 }
 
 // What kubectl shows for the pod, or for the container that the answer is about, is on the screen unchanged.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -69,6 +70,21 @@ func (s statusReasons) title(f report.Finding) string {
 
 func (s statusReasons) runsAfterRestart() bool {
 	return s.container.Running() && s.container.Status.RestartCount > 0
+}
+
+// reconciled explains a number of OOM kills that exceeds the container's restarts. It is "" if they agree.
+func (s statusReasons) reconciled(f report.Finding) string {
+	k := s.container
+	if f.Category() != report.CategoryOOMKill || k.Status == nil || k.Status.RestartCount == 0 {
+		return ""
+	}
+	switch restarts := float64(k.Status.RestartCount); {
+	case f.Harm <= restarts:
+		return ""
+	case f.Harm == restarts+1 && !k.Running():
+		return " and one pending"
+	}
+	return " (not every kill restarts it)"
 }
 
 // line is the Status line: every reason but the one that is shown as the title, the exit code and the restarts.
@@ -143,5 +159,9 @@ func eventStatus(s *snapshot.Snapshot, kind, name string) string {
 	if last == nil {
 		return ""
 	}
-	return check.Cut(last.Reason+": "+last.Message, 2*check.LongestHeadline-26)
+	text := last.Reason + ": " + last.Message
+	if age := s.Manifest().CapturedAt.Sub(facts.LastSeen(*last)); age >= time.Minute { // its cause may have ended since
+		text = check.Lasted(age) + " ago, " + text
+	}
+	return check.Cut(text, 2*check.LongestHeadline-26)
 }

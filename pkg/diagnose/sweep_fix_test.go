@@ -58,7 +58,7 @@ func mustShow(r report.Report) []string {
 	}
 	for _, f := range r.Answer.Figures {
 		if r.Pool == nil && f.Marks == "" {
-			texts = append(texts, f.Text)
+			texts = append(texts, render.Escape(f.Text))
 		}
 	}
 	return texts
@@ -110,7 +110,7 @@ func unlisted(e change.Edit, changes []change.FieldChange) (values []string) {
 			}
 		case string:
 			setsSomething := strings.Contains(path, ".limits.") || strings.HasSuffix(path, ".env.value") || strings.Contains(path, ".annotations.")
-			if setsSomething && !slices.ContainsFunc(own, func(c change.FieldChange) bool { return c.New == v }) {
+			if setsSomething && !slices.ContainsFunc(own, func(c change.FieldChange) bool { return strings.Contains(c.New, v) }) {
 				values = append(values, path+"="+v)
 			}
 		}

@@ -24,6 +24,8 @@ var contradictions = []struct{ name, first, second string }{
 	{"usage that was not checked", `memory usage (was|were) not (checked|read)`, `\n  (Memory|Peak) `},
 	{"usage that was not read", `\n  (Memory|Peak|Usage) `, `its\s+usage\s+was\s+not\s+read`},
 	{"a change where none is needed", `\n  Fix       No change is needed`, `\n  Fix       Allow `},
+	{"an uncordon of a node that must stay cordoned", `Keep the node cordoned`, `\n  Fix       Uncordon`},
+	{"a fix beside no change", `\n  Note      No change is needed`, `\nAlso: Consolidation blocked[^\n]*\n  Fix `},
 	{"a node that is removed and blocked", `^Being removed`, `\n(Also: )?Consolidation blocked +NodePool`},
 	{"an uncordon during a drain", `^Stuck|first step of a drain`, `\n  Fix       Uncordon`},
 	{"one OOM kill twice", `^OOM kill[^\n]*container`, `\n(Also: )?OOM kill +container \S+\n  the container keeps running`},

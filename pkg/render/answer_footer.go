@@ -29,7 +29,7 @@ func (p *page) footer(a report.Answer, notes []string, left int, terse bool) {
 	for i, text := range missing {
 		end := ""
 		if hasCommand && i == len(missing)-1 {
-			end = ". To read it, run:"
+			end = ". To read, run:"
 		}
 		if terse {
 			text = p.firstLine(text, len(end))

@@ -48,7 +48,7 @@ func Patches(w io.Writer, reports []report.Report) error {
 	}
 	for _, r := range reports {
 		for _, remedy := range leadingRemedies(r) {
-			caution := warning("", essentialWarning(remedy))
+			caution := strings.TrimSpace(warning("", essentialWarning(remedy)) + " " + otherManualSteps(remedy))
 			for _, e := range editsOf(remedy) {
 				if p := add(remedy.Summary, e); p != nil && caution != "" {
 					p.comments, caution = append(p.comments, caution), "" // once, above the first edit
@@ -75,6 +75,17 @@ func Patches(w io.Writer, reports []report.Report) error {
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
+}
+
+// otherManualSteps are the manual steps of a remedy that has several steps, which its patch alone does not complete.
+func otherManualSteps(r report.Remedy) string {
+	var sentences []string
+	for _, step := range r.Procedure {
+		if step.Manual != "" && step.YAML == "" && len(r.Procedure) > 1 {
+			sentences = append(sentences, step.Manual)
+		}
+	}
+	return strings.Join(sentences, " ")
 }
 
 func editsOf(r report.Remedy) []change.Edit {

@@ -158,7 +158,7 @@ func needsPrivileged(g report.Gap) bool {
 }
 
 // flagAdvice matches the end of a help text that names a flag. The collector records such advice in bundles, as text.
-var flagAdvice = regexp.MustCompile(`(?:(: )(?:collect with|needs|use)|;(?: use)?) (--access=(?:node|exec)|--privileged)(?: may read it| reads it from the node)?$`)
+var flagAdvice = regexp.MustCompile(`(?:(: )(?:collect with|needs|use)|;(?: use)?) (--access=(?:node|exec)|--privileged)(?: may read it| reads it from the node| to read the containers' own cgroups( \(.*))?$`)
 
 // CutFlag splits a text of [HelpFor] into what is missing and the flag that supplies it, which is "" if none does.
 func CutFlag(help string) (missing, flag string) {
@@ -170,5 +170,5 @@ func CutFlag(help string) (missing, flag string) {
 	if m[1] != "" {
 		missing += ": not read"
 	}
-	return missing, m[2]
+	return missing + m[3], m[2]
 }

@@ -8,6 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc"
+	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/policy"
@@ -65,6 +66,9 @@ func (in intent) judge(kubelet Kubelet) verdict {
 	ns := policiesOf(c)
 	if in.policies != nil {
 		ns = *in.policies
+	}
+	if ns.unread != nil && in.keepsAmounts() {
+		v.recordUnchecked(notChecked(report.NotSimulated, "The change leaves the pod's requests and limits as they are."))
 	}
 	v.recordUnchecked(ns.unread)
 	v.recordUnchecked(v.plan.unchecked)
@@ -198,3 +202,9 @@ func (v verdict) qosChange() string {
 }
 
 func sentence(v *policy.Violation) string { return check.Sentence(v.String()) + "." }
+
+// keepsAmounts reports whether the change is only of probes, variables or volumes, which no LimitRange or ResourceQuota bounds.
+func (in intent) keepsAmounts() bool {
+	amounts := change.Resources{Own: in.want.Own, Pod: in.want.Pod, NoLimit: in.want.NoLimit}
+	return amounts.Empty() && !in.want.Empty()
+}

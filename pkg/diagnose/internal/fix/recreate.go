@@ -31,11 +31,11 @@ func (in intent) recreateBare(why string) plan {
 	}
 	if harm != "" {
 		p := plan{delivery: fromPodSpec, applies: in.want, cautions: deletionCaution("Recreating it deletes the pod", pod)}
-		with := ""
+		p.summary = fmt.Sprintf("%s Pod %s must be recreated from its manifest, because a copy %s.", summary, pod.Name, harm)
 		if !in.want.Empty() {
-			with, p.steps = " with "+in.want.String(), change.SetResources(change.Pod(pod.Namespace, pod.Name), in.want).Manual()
+			p.steps = change.SetResources(change.Pod(pod.Namespace, pod.Name), in.want).Manual().In("the manifest of pod " + pod.Name).
+				Then(change.ByHand("Delete the pod, and create it from that manifest."))
 		}
-		p.summary = fmt.Sprintf("%s Delete pod %s and recreate it from its manifest%s; a copy %s.", summary, pod.Name, with, harm)
 		return p
 	}
 	p := plan{summary: summary, delivery: asCopy, applies: in.want}

@@ -44,7 +44,10 @@ func (in intent) editTemplate(o *facts.Workload, edit change.Steps) plan {
 	next := followUpOf(in.pod, o)
 	p := plan{summary: check.Sentences(in.summary, next.why), cautions: next.cautions, steps: edit.Then(next.steps), delivery: byRollout, applies: in.want}
 	if where := in.pod.SourceOf(o); where != "" {
-		p.summary, p.steps = check.Sentences(in.pasteIn(where), next.byHand), edit.InSource()
+		p.summary, p.steps = in.pasteIn(where), edit.InSource()
+		if next.byHand != "" {
+			p.steps = p.steps.Then(change.ByHand(next.byHand))
+		}
 		if len(next.cautionsByHand) > 0 {
 			p.cautions = next.cautionsByHand
 		}

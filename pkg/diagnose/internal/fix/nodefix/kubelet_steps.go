@@ -46,7 +46,7 @@ func WithKubeletSteps(s *snapshot.Snapshot, r report.Remedy) report.Remedy {
 	case len(files) == 0 || down: // a kubelet that does not start has its own finding if it rejects a checkpoint
 		set = set.Then(change.ByHand("Restart the kubelet."))
 	default:
-		set = set.Then(change.ByHand("Drain the node, delete "+check.Join(files)+", and restart the kubelet."), change.ByHand("Uncordon the node."))
+		set = change.ByHand("Drain the node.").Then(set, change.ByHand("Delete "+check.Join(files)+", and restart the kubelet."), change.ByHand("Uncordon the node."))
 	}
 	r.Steps = set.Then(rest)
 	return r

@@ -239,6 +239,11 @@ func (n *nodeView) loop(g refusedGroup, subject report.Subject) (report.Finding,
 		Steps:   deleteFailedPods(g.namespace, last.Spec.NodeName),
 		Effect:  "Failed pods hold no CPUs, but they accumulate in the API server.", Cautions: report.Warn(report.CautionDataLoss, "This deletes every failed pod of the namespace on that node."),
 	}}
+	if stop := f.Remedies[0]; len(stop.Steps) == 0 { // the node is cordoned already, and has to stay so
+		cleanup := f.Remedies[1]
+		cleanup.Summary = check.Sentences(stop.Summary, "Delete the failed pods.")
+		f.Remedies, f.Explains = []report.Remedy{cleanup}, append(f.Explains, report.NodeCordoned)
+	}
 	if reasons["TopologyAffinityError"] > 0 {
 		f.Remedies = append(f.Remedies, report.Remedy{Summary: "A NUMA-aware scheduler (NodeResourceTopologyMatch) avoids such nodes."})
 	}
@@ -254,7 +259,7 @@ func (n *nodeView) stopLoop(g refusedGroup) report.Remedy {
 		}
 		return report.Remedy{Summary: "Cordon the node until its devices work again.", Steps: change.Cordon(last.Spec.NodeName)}
 	}
-	stop := report.Remedy{Summary: "Scale the workload down until the cause is fixed, or correct its requests.", Effect: "Run explain on one of the rejected pods to see the cause."}
+	stop := report.Remedy{Summary: "Scale the workload down until the cause is fixed.", Effect: "Run explain on one of the rejected pods to see the cause."}
 	ref, known := workload.Of(&last.ObjectMeta)
 	if !known || g.namespace == metav1.NamespaceSystem || !slices.Contains([]string{workload.Deployment.Kind, workload.ReplicaSet.Kind, workload.StatefulSet.Kind}, ref.Kind.Kind) {
 		return report.Remedy{Summary: "Free capacity on the node, or change the pods' requests. Run explain on a rejected pod to see which resource is short.",
@@ -262,7 +267,7 @@ func (n *nodeView) stopLoop(g refusedGroup) report.Remedy {
 	}
 	stop.Steps = change.Scale(objectOf(ref), 0)
 	stop.Warn(report.CautionAvailability, "Scaling down also stops the running replicas.")
-	return stop
+	return stop.WithInstead("Correct its requests. To see which one is too large, explain a rejected pod.")
 }
 
 // bySums shows why the scheduler chooses the node: by sums the pod fits.

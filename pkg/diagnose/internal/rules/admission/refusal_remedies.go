@@ -241,12 +241,12 @@ func (c *podView) elsewhere(then string) report.Remedy {
 	if !r.Steps.Runnable() {
 		return r
 	}
-	anew := "Recreate the pod; the kubelet does not retry it."
+	retry := "Recreate the pod"
 	if _, owned := workload.Of(&c.Object.ObjectMeta); owned {
-		anew = "Delete the failed pod; only a replacement from its controller can run."
+		retry = "Delete the failed pod, and wait for its controller's replacement"
 	}
-	r.Summary = anew + " If the new pod is also rejected, " + then + ". " + r.Summary
-	return r
+	r.Summary = "The kubelet does not retry a rejected pod. " + r.Summary
+	return r.WithInstead(retry + ". If the new pod is also rejected, " + then + ".")
 }
 
 // canBeMadeOn says whether a refused pod can be made again on a node that is chosen: nothing

@@ -56,7 +56,7 @@ func reservedSplitsCore(n *nodeView) []report.Finding {
 		Steps:    n.reserveCPUs(physical),
 		Summary:  fmt.Sprintf("Reserve whole cores in the kubelet's reservedSystemCPUs: %s%s.", physical, n.fewerCores(reserved)),
 		Effect:   fmt.Sprintf("Allocatable would be %s, and all of it could be exclusive.", check.Plural(usable, "CPU")),
-		Cautions: report.Warn(report.CautionPrecondition, "Drain the node and delete cpu_manager_state first. The kubelet checks the reservation against the checkpoint at startup."),
+		Cautions: report.Warn(report.CautionPrecondition, "The kubelet may not start with the old cpu_manager_state."),
 	}}
 	nodefix.CheckGone(n.managers, &f.Remedies[0], func(after *managers.Node) bool { return len(reservedSplitsCore(nodeOf(after.Node))) == 0 })
 	return []report.Finding{f}

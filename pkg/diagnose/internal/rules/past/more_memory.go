@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
@@ -76,7 +77,8 @@ func (c *Pod) isReplica(pod types.NamespacedName) bool {
 func (c *Pod) moreMemory(f *report.Finding, container string, last end, count int) {
 	if last.limit == noLimitReached || last.size <= 0 {
 		f.Remedies = []report.Remedy{{
-			Summary: "After the next kill, run this with --access=node. The kernel log and the pod's cgroup show which limit was hit.",
+			Summary: "After the next kill, read the kernel log and the pod's cgroup, which show which limit was hit.",
+			Steps:   change.ExplainPod(c.Object.Namespace, c.Object.Name).Flags("--access=node"),
 		}}
 		return
 	}

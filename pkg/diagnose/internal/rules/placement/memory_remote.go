@@ -197,7 +197,7 @@ func (c *podView) nearMemoryRemedies() []report.Remedy {
 	return []report.Remedy{{
 		Summary:  "Set memoryManagerPolicy to Static, with reservedMemory and a Topology Manager policy. This keeps a Guaranteed pod's memory local to its CPUs.",
 		Steps:    c.staticMemoryPolicy(),
-		Cautions: report.Warn(report.CautionPrecondition, "Drain the node and delete memory_manager_state first, or the kubelet will not start. Existing pages do not migrate, so restart the pod."),
+		Cautions: report.Warn(report.CautionPrecondition, "The kubelet does not start with the old memory_manager_state. Existing pages do not migrate, so restart the pod."),
 	}}
 }
 

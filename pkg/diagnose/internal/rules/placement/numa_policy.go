@@ -48,7 +48,7 @@ func (c *podView) onePlaceRemedies() []report.Remedy {
 		return []report.Remedy{again}
 	}
 	return []report.Remedy{{
-		Summary:  "Set topologyManagerPolicy to restricted or single-numa-node. The kubelet then rejects a pod instead of splitting it.",
+		Summary:  "Set topologyManagerPolicy to restricted. The kubelet then rejects a pod instead of splitting it.",
 		Steps:    c.setKubelet("restricted", "topologyManagerPolicy"),
 		Cautions: report.Warn(report.CautionAvailability, "The policy applies only to new pods. A rejected pod fails, and its controller may recreate it in a loop."),
 	}}

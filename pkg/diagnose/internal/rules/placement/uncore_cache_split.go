@@ -83,7 +83,7 @@ func cachesOf(topo *topology.Topology, node, set cpuset.Set) (touched, least int
 		sizes = append(sizes, there.Size())
 		if here := there.Intersection(set); !here.IsEmpty() {
 			touched++
-			parts = append(parts, fmt.Sprintf("%s of %s", here, u.CPUs))
+			parts = append(parts, fmt.Sprintf("%s %s in the cache of CPUs %s", check.Noun(here.Size(), "CPU"), here, u.CPUs))
 		}
 	}
 	slices.SortFunc(sizes, func(a, b int) int { return b - a })
