@@ -22,7 +22,18 @@ func TestFixKeepsEveryEssentialCaution(t *testing.T) {
 func TestFixNamesSaferAdviceFirst(t *testing.T) {
 	safe := report.Remedy{Summary: "Run 2 replicas."}
 	risky := report.Remedy{Summary: "Allow one disruption.", Steps: change.Kubectl(change.Modifies, "", "patch"), Cautions: report.Warn(report.CautionAvailability, "Downtime.")}
-	if got, want := FixOf([]report.Remedy{safe, risky}).Summary, "Run 2 replicas. Or: Allow one disruption."; got != want {
-		t.Errorf("got %q, want %q", got, want)
+	if fix := FixOf([]report.Remedy{safe, risky}); fix.Safer != safe.Summary || fix.Summary != risky.Summary {
+		t.Errorf("got %+v", fix)
+	}
+}
+
+func TestAlternativeLeadsOnlyWithoutAnotherRemedy(t *testing.T) {
+	advice, failed := report.Remedy{Summary: "Free a node."}, report.Remedy{Summary: "Raise it.", Check: &report.Check{Outcome: report.Fails}}
+	alternative := report.Remedy{Summary: "Lower it.", Alternative: true, Steps: change.Kubectl(change.Modifies, "", "patch")}
+	if fix := FixOf([]report.Remedy{alternative, advice}); fix.Summary != advice.Summary || fix.Command != "" || !reflect.DeepEqual(fix.Instead, []string{"Lower it."}) {
+		t.Errorf("got %+v", fix)
+	}
+	if fix := FixOf([]report.Remedy{failed, alternative}); fix.Command == "" || len(fix.Instead) > 0 {
+		t.Errorf("got %+v", fix)
 	}
 }

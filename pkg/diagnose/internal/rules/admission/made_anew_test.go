@@ -12,8 +12,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// What pods made anew would get is compared by what they get, not by what they have.
-func TestAnewChanges(t *testing.T) {
+// What pods made recreation would get is compared by what they get, not by what they have.
+func TestRecreationChanges(t *testing.T) {
 	options := map[string]any{"cpuManagerPolicyOptions": map[string]string{"distribute-cpus-across-cores": "true"}, "featureGates": map[string]bool{"CPUManagerPolicyAlphaOptions": true}}
 	b := bundletest.OnMachine(bundletest.Adjacent(8, 2, 8, 8), options, "0,3-4,7", bundletest.Holds("a app 1-2,5", "b app 6"),
 		bundletest.Whole("a", 1, "3"), bundletest.Whole("b", 2, "1"))(t)
@@ -49,14 +49,14 @@ func TestAnewChanges(t *testing.T) {
 
 func TestRecreatedOtherwise(t *testing.T) {
 	n := read(bundletest.Recorded("smt2-k612/bundle", "shop", "frac")(t).Open(), "smt2", time.Time{})
-	change := func(name string, before, after anew) recreationChange {
+	change := func(name string, before, after recreation) recreationChange {
 		p := &corev1.Pod{}
 		p.Namespace, p.Name = "ns", name
 		return recreationChange{p, before, after}
 	}
-	moved := change("moved", anew{true, []string{"app CPUs 1-2"}}, anew{true, []string{"app CPUs 1,3"}})
-	refused := change("refused", anew{true, []string{"app CPUs 1-2"}}, anew{parts: []string{"OutOfcpu"}})
-	admitted := change("admitted", anew{parts: []string{"OutOfcpu"}}, anew{true, []string{"app CPUs 1-2"}})
+	moved := change("moved", recreation{true, []string{"app CPUs 1-2"}}, recreation{true, []string{"app CPUs 1,3"}})
+	refused := change("refused", recreation{true, []string{"app CPUs 1-2"}}, recreation{parts: []string{"OutOfcpu"}})
+	admitted := change("admitted", recreation{parts: []string{"OutOfcpu"}}, recreation{true, []string{"app CPUs 1-2"}})
 	for _, c := range []struct {
 		changes  []recreationChange
 		severity report.Severity

@@ -98,7 +98,8 @@ func roomOnEmptyNode(c *facts.Pod, container string) (room int64, known bool) {
 			room -= k.Resources.Requests.Memory().Value()
 		}
 	}
-	return room, true
+	own, _ := c.ContainerNamed(container)
+	return room, room >= own.Resources.Requests.Memory().Value() // otherwise the node has changed since it admitted the pod
 }
 
 // needsLargerNode returns why no request helps on this type of node, or "".

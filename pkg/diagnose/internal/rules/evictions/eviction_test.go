@@ -139,7 +139,7 @@ func evictionsFamily() bundletest.Family {
 			Want: []string{pressure}, Reason: "Evicted", Edits: []string{"requests.memory=128Mi"},
 			Has: details{Values: []string{"2026-11-30T07:06:47Z", "500Mi 100Mi", "metadata.annotations[offending_containers_usage]"}}, Wording: bundletest.InSummary},
 		{Name: "evicted for memory of several containers, others filled the node", On: bundletest.OOMPod, Edit: bundletest.WithStatus(bundletest.LowOnMemory + "Container app was using 50Mi, request is 0, has larger consumption of memory. Container side was using 30Mi, request is 0, has larger consumption of memory. "),
-			Want: []string{pressure}, Reason: "Evicted", Edits: []string{"requests.memory=80Mi"}, Has: details{Values: []string{"requests.memory"}}, Wording: bundletest.InFigures},
+			Want: []string{pressure}, Reason: "Evicted", Edits: []string{"requests.memory=112Mi"}, Has: details{Values: []string{"requests.memory"}}, Wording: bundletest.InFigures},
 		{Name: "evicted for memory that is page cache", On: bundletest.OOMPod, Edit: bundletest.InOrder(withNodeMemory(6<<30, 1<<30, 1<<20), bundletest.WithStatus(bundletest.LowOnMemory)), Want: []string{pressure},
 			Reason: "Evicted", Has: details{Commands: []string{"vm.drop_caches=3"}}},
 		{Name: "evicted for memory, without statistics", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.WithStatus(bundletest.LowOnMemory), bundletest.WithTry(bundletest.LowOnMemory, time.Minute)),
@@ -158,7 +158,7 @@ func evictionsFamily() bundletest.Family {
 			b.Config(map[string]any{"evictionSoft": map[string]string{"memory.available": "1Gi"}, "evictionSoftGracePeriod": map[string]string{"memory.available": "1m30s"}})
 		}), Want: []string{pressure}, Reason: "Evicted", Has: details{Values: []string{"1m30s"}}},
 		{Name: "evicted for disk, the threshold a percentage", On: bundletest.OOMPod, Edit: bundletest.WithStatus("The node was low on resource: ephemeral-storage. Threshold quantity: 25725992, available: 20Mi. Container app was using 1Gi, request is 0, has larger consumption of ephemeral-storage. "),
-			Want: []string{pressure}, Reason: "Evicted", Edits: []string{"requests.ephemeral-storage=1Gi"},
+			Want: []string{pressure}, Reason: "Evicted", Edits: []string{"requests.ephemeral-storage=1280Mi"},
 			Has: details{Values: []string{"1Gi 0"}, Evidence: []string{"evictionHard[nodefs.available]=1%"}}},
 		{Name: "evicted for disk that others filled", On: bundletest.OOMPod, Edit: bundletest.WithStatus("The node was low on resource: ephemeral-storage. Threshold quantity: 2146223340, available: 1883424Ki. Container app was using 52676Ki, request is 10Mi, has larger consumption of ephemeral-storage. "),
 			Want: []string{pressure}, Reason: "Evicted", Has: details{Values: []string{"1883424Ki"}, Commands: []string{"du -xkd"}},
@@ -319,9 +319,9 @@ func evictionsFamily() bundletest.Family {
 		{Name: "evicted for processes", On: bundletest.OOMPod, Edit: bundletest.WithStatus("The node was low on resource: pids. Threshold quantity: 1638, available: 900. "), Want: []string{pressure},
 			Reason: "Evicted", Has: details{Values: []string{"pid.available 900 1638", "podPidsLimit"}}},
 		{Name: "evicted for memory, little of it held by the one container that is listed", On: bundletest.PodLimitPod, Edit: bundletest.InOrder(beside("0"), bundletest.WithStatus(littleOfA)), Want: []string{pressure},
-			Reason: "Evicted", Edits: []string{"requests.memory=112Mi"}, Wording: bundletest.InFigures},
+			Reason: "Evicted", Edits: []string{"requests.memory=128Mi"}, Wording: bundletest.InFigures},
 		{Name: "evicted for memory, the other container may hold much", On: bundletest.PodLimitPod, Edit: bundletest.InOrder(beside("6Gi"), bundletest.WithStatus(littleOfA)), Want: []string{pressure},
-			Reason: "Evicted", Edits: []string{"requests.memory=112Mi"}, Wording: bundletest.InFigures},
+			Reason: "Evicted", Edits: []string{"requests.memory=128Mi"}, Wording: bundletest.InFigures},
 		{Name: "evicted for memory, at a threshold of 40 times the usual", On: bundletest.OOMPod, Edit: bundletest.InOrder(func(b *bundletest.Bundle) {
 			b.Config(map[string]any{"evictionHard": map[string]string{"memory.available": "4Gi"}})
 		}, bundletest.WithStatus(bundletest.LowOnMemory)), Want: []string{pressure}, Reason: "Evicted", Has: details{Values: []string{"memory.available", "100Mi"}},

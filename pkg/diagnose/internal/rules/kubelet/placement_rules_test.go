@@ -15,7 +15,7 @@ func machinesFamily() bundletest.Family {
 			"cpuManagerPolicyOptions": map[string]string{"full-pcpus-only": "true"}}, "0-7", nil, bundletest.Whole("a", 1, "500m")),
 			Want: []string{"reserved-splits-core@ proven"}, Text: []string{"picks by topology: 0", "500m"}},
 		{Name: "cores of unlike size", Node: true, On: bundletest.OnMachine(bundletest.Hybrid(), nil, "0-7", nil, bundletest.Whole("a", 1, "500m")),
-			Want: []string{"uneven-core-averages@ proven"}, Text: []string{"⌊8 CPUs / 6 cores⌋ = 1", "as soon as one thread", "2 CPUs would get 0-1", "CPU 0, which the node reserves", "upgrade the kubelet to 1.38"}},
+			Want: []string{"uneven-core-averages@ proven"}, Text: []string{"⌊8 CPUs / 6 cores⌋ = 1", "as soon as one thread", "2 CPUs would get 0-1", "CPU 0, which the node reserves", "Upgrade the kubelet to 1.38"}},
 		{Name: "cores of unlike size, and the next pod gets CPUs of another", Node: true, On: bundletest.OnMachine(bundletest.Hybrid(), map[string]any{"reservedSystemCPUs": "7"}, "1-3,5-7", bundletest.Holds("a app 0", "b app 4"), bundletest.Whole("a", 1, "1"), bundletest.Whole("b", 1, "1")),
 			Want: []string{"uneven-core-averages@ proven"}, Text: []string{"CPU 0, which other pods hold"}},
 		{Name: "cores of unlike size, 1.38", Node: true, On: bundletest.OnMachine(bundletest.Hybrid(), nil, "0-7", nil, bundletest.Whole("a", 1, "500m")), Edit: bundletest.WithVersion("v1.38.0"), Want: nil},

@@ -85,7 +85,7 @@ func setsFamily() bundletest.Family {
 		{Name: "memory kept to the node", On: bundletest.OnMachine(two, map[string]any{"memoryManagerPolicy": "Static"}, "0-3,6-7", bundletest.Holds("a app 4-5"), bundletest.Whole("a", 1, "2")), Edit: booked("[1]"), Want: []string{"numa-aligned@app proven"}},
 		{Name: "more than a node has", On: bundletest.OnMachine(two, nil, "0-1", bundletest.Holds("a app 2-7"), bundletest.Whole("a", 1, "6")), Want: []string{"numa-split@app proven"}, Text: []string{"more than 4 unreserved", `"reason":"ExceedsNUMANode"`}},
 		{Name: "two caches where one would do", On: bundletest.OnMachine(bundletest.Adjacent(16, 1, 16, 4), nil, "0-1,6-15", bundletest.Holds("a app 2-5"), bundletest.Whole("a", 1, "4")),
-			Want: []string{"uncore-cache-split@app proven"}, Text: []string{"2 last-level caches", "fit in 1", "2-3 of 0-3 and 4-5 of 4-7"}},
+			Want: []string{"uncore-cache-split@app proven"}, Text: []string{"2 last-level caches", "fit in 1", "2-3 in the cache of CPUs 0-3", "4-5 in the cache of CPUs 4-7"}},
 		{Name: "two caches for what one cannot hold", On: bundletest.OnMachine(bundletest.Adjacent(16, 1, 16, 4), nil, "0-3,12-15", bundletest.Holds("a app 4-11"), bundletest.Whole("a", 1, "8")), Want: nil},
 		{Name: "its GPU on the other node", On: bundletest.OnMachine(two, nil, "0-1,4-7", bundletest.Holds("a app 2-3"), bundletest.Whole("a", 1, "2")), Edit: withGPU(1),
 			Want: []string{"device-numa-mismatch@app proven"}, Text: []string{"g7"}},
