@@ -110,7 +110,7 @@ func symptomOf(a report.Answer) string {
 
 // ShownCode is the code beside the evidence. One that would read as "the fix did nothing" is left to the other formats.
 func ShownCode(a report.Answer) string {
-	if a.Code == report.NothingHappened {
+	if a.State == report.StateFixed || a.Code == report.NothingHappened {
 		return ""
 	}
 	return string(a.Code)

@@ -12,7 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// What pods made recreation would get is compared by what they get, not by what they have.
+// Recreated pods are compared by what they would get, not by what they have.
 func TestRecreationChanges(t *testing.T) {
 	options := map[string]any{"cpuManagerPolicyOptions": map[string]string{"distribute-cpus-across-cores": "true"}, "featureGates": map[string]bool{"CPUManagerPolicyAlphaOptions": true}}
 	b := bundletest.OnMachine(bundletest.Adjacent(8, 2, 8, 8), options, "0,3-4,7", bundletest.Holds("a app 1-2,5", "b app 6"),

@@ -7,6 +7,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -322,6 +323,18 @@ func evictionsFamily() bundletest.Family {
 			Reason: "Evicted", Edits: []string{"requests.memory=128Mi"}, Wording: bundletest.InFigures},
 		{Name: "evicted for memory, the other container may hold much", On: bundletest.PodLimitPod, Edit: bundletest.InOrder(beside("6Gi"), bundletest.WithStatus(littleOfA)), Want: []string{pressure},
 			Reason: "Evicted", Edits: []string{"requests.memory=128Mi"}, Wording: bundletest.InFigures},
+		{Name: "evicted for memory, the request gets headroom", On: bundletest.OOMPod, Edit: bundletest.InOrder(onNodeOf("32Gi"), bundletest.WithStatus(using("8Gi"))),
+			Want: []string{pressure}, Reason: "Evicted", Edits: []string{"requests.memory=10Gi"}},
+		{Name: "evicted for memory, no node of the type holds it", On: bundletest.OOMPod, Edit: bundletest.InOrder(onNodeOf("8Gi"), bundletest.WithStatus(using("8000Mi"))),
+			Want: []string{pressure}, Reason: "Evicted", NoEdits: true, Wording: bundletest.InRemedies},
+		{Name: "evicted for memory, the node type caps the headroom", On: bundletest.OOMPod, Edit: bundletest.InOrder(onNodeOf("32Gi"), bundletest.WithStatus(using("28Gi"))),
+			Want: []string{pressure}, Reason: "Evicted", Edits: []string{"requests.memory=32Gi"}},
+		{Name: "evicted for memory, three pods of one name", On: bundletest.OOMPod, Edit: bundletest.InOrder(onNodeOf("32Gi"), bundletest.WithStatus(using("28Gi")), func(b *bundletest.Bundle) {
+			for _, uid := range []types.UID{"first", "second"} {
+				b.Event("Evicted", "", using("28Gi"), b.Pod().CreationTimestamp.Time)
+				b.Events[len(b.Events)-1].InvolvedObject.UID = uid
+			}
+		}), Want: []string{pressure}, Reason: "Evicted", NoEdits: true, Has: details{Values: []string{"3 32Gi"}}},
 		{Name: "evicted for memory, at a threshold of 40 times the usual", On: bundletest.OOMPod, Edit: bundletest.InOrder(func(b *bundletest.Bundle) {
 			b.Config(map[string]any{"evictionHard": map[string]string{"memory.available": "4Gi"}})
 		}, bundletest.WithStatus(bundletest.LowOnMemory)), Want: []string{pressure}, Reason: "Evicted", Has: details{Values: []string{"memory.available", "100Mi"}},
@@ -358,5 +371,17 @@ func beside(request string) func(*bundletest.Bundle) {
 		b.Pod().Spec.Resources = nil
 		b.Container("a").Resources = corev1.ResourceRequirements{}
 		b.Container("b").Resources = corev1.ResourceRequirements{Requests: bundletest.Amounts("memory", request)}
+	}
+}
+
+func using(amount string) string {
+	return bundletest.LowOnMemory + "Container app was using " + amount + ", request is 1Gi, has larger consumption of memory. "
+}
+
+// onNodeOf gives the node this much allocatable memory, and the container a request of 1Gi without a limit.
+func onNodeOf(memory string) func(*bundletest.Bundle) {
+	return func(b *bundletest.Bundle) {
+		b.Object().Status.Allocatable = bundletest.Amounts("cpu", "8", "memory", memory, "pods", "110")
+		b.Container("app").Resources = corev1.ResourceRequirements{Requests: bundletest.Amounts("memory", "1Gi")}
 	}
 }
