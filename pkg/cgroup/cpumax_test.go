@@ -1,7 +1,6 @@
 package cgroup
 
 import (
-	"math"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -16,7 +15,11 @@ func TestParseCPUMax(t *testing.T) {
 		{"max 100000\n", CPUMax{Max: true, Period: 100000}, ""},
 		{"max 50000\n", CPUMax{Max: true, Period: 50000}, ""},
 		{"20000 100000\n", CPUMax{Quota: 20000, Period: 100000}, ""},
-		{"9223372036854775807 1\n", CPUMax{Quota: math.MaxInt64, Period: 1}, ""},
+		{"17592186044415 1000\n", CPUMax{Quota: 1<<44 - 1, Period: 1000}, ""},
+		{"5000 1\n", CPUMax{}, "period: outside the kernel's range"},
+		{"max 1000001\n", CPUMax{}, "period: outside the kernel's range"},
+		{"999 100000\n", CPUMax{}, "quota: outside the kernel's range"},
+		{"17592186044416 100000\n", CPUMax{}, "quota: outside the kernel's range"},
 		{"9223372036854775808 100000\n", CPUMax{}, "quota: number does not fit"},
 		{"max 9223372036854775808\n", CPUMax{}, "period: number does not fit"},
 		{"-1 100000\n", CPUMax{}, "quota: negative"},
@@ -39,9 +42,9 @@ func TestParseCPUMax(t *testing.T) {
 
 func TestCPUMaxRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		want := CPUMax{Max: rapid.Bool().Draw(t, "max"), Period: rapid.Uint64Range(1, math.MaxInt64).Draw(t, "period")}
+		want := CPUMax{Max: rapid.Bool().Draw(t, "max"), Period: rapid.Uint64Range(periodRange.low, periodRange.high).Draw(t, "period")}
 		if !want.Max {
-			want.Quota = rapid.Uint64Range(1, math.MaxInt64).Draw(t, "quota")
+			want.Quota = rapid.Uint64Range(quotaRange.low, quotaRange.high).Draw(t, "quota")
 		}
 		got, err := parseCPUMax([]byte(want.String() + "\n"))
 		if err != nil || got != want {

@@ -1,38 +1,46 @@
 package cgroup
 
 // MemoryMax reads memory.max. The root group has no limit files.
-func (g Group) MemoryMax() (Limit, error) { return readFile(g, "memory.max", parseLimit) }
+func (g Group) MemoryMax() (Limit, error) { return readFile(g, "memory.max", bytesRange.limit) }
 
 // MemoryHigh reads memory.high.
-func (g Group) MemoryHigh() (Limit, error) { return readFile(g, "memory.high", parseLimit) }
+func (g Group) MemoryHigh() (Limit, error) { return readFile(g, "memory.high", bytesRange.limit) }
 
 // MemoryLow reads memory.low.
-func (g Group) MemoryLow() (Limit, error) { return readFile(g, "memory.low", parseLimit) }
+func (g Group) MemoryLow() (Limit, error) { return readFile(g, "memory.low", bytesRange.limit) }
 
 // MemoryMin reads memory.min.
-func (g Group) MemoryMin() (Limit, error) { return readFile(g, "memory.min", parseLimit) }
+func (g Group) MemoryMin() (Limit, error) { return readFile(g, "memory.min", bytesRange.limit) }
 
 // MemorySwapMax reads memory.swap.max. The swap files are absent in a kernel
 // without swap accounting.
-func (g Group) MemorySwapMax() (Limit, error) { return readFile(g, "memory.swap.max", parseLimit) }
+func (g Group) MemorySwapMax() (Limit, error) {
+	return readFile(g, "memory.swap.max", bytesRange.limit)
+}
 
 // MemorySwapHigh reads memory.swap.high.
-func (g Group) MemorySwapHigh() (Limit, error) { return readFile(g, "memory.swap.high", parseLimit) }
+func (g Group) MemorySwapHigh() (Limit, error) {
+	return readFile(g, "memory.swap.high", bytesRange.limit)
+}
 
 // MemoryCurrent reads memory.current in bytes. The root group has no such file.
-func (g Group) MemoryCurrent() (uint64, error) { return readFile(g, "memory.current", parseValue) }
+func (g Group) MemoryCurrent() (uint64, error) {
+	return readFile(g, "memory.current", bytesRange.value)
+}
 
 // MemoryPeak reads memory.peak in bytes, page cache included (kernel 5.19 and
 // later).
-func (g Group) MemoryPeak() (uint64, error) { return readFile(g, "memory.peak", parseValue) }
+func (g Group) MemoryPeak() (uint64, error) { return readFile(g, "memory.peak", bytesRange.value) }
 
 // MemorySwapCurrent reads memory.swap.current in bytes.
 func (g Group) MemorySwapCurrent() (uint64, error) {
-	return readFile(g, "memory.swap.current", parseValue)
+	return readFile(g, "memory.swap.current", bytesRange.value)
 }
 
 // MemorySwapPeak reads memory.swap.peak in bytes.
-func (g Group) MemorySwapPeak() (uint64, error) { return readFile(g, "memory.swap.peak", parseValue) }
+func (g Group) MemorySwapPeak() (uint64, error) {
+	return readFile(g, "memory.swap.peak", bytesRange.value)
+}
 
 // MemoryOOMGroup reads memory.oom.group: whether an OOM kill in the group takes
 // all of its processes.

@@ -122,5 +122,8 @@ func decimalFraction(text string) (float64, error) {
 	if err != nil {
 		return 0, errNoNumber
 	}
+	if value >= 101 { // the kernel's fixed-point average can end slightly above 100
+		return 0, errors.New("more than 100 percent")
+	}
 	return value, nil
 }

@@ -77,13 +77,16 @@ func (g V1Group) CPUQuota() (quota, period uint64, err error) {
 		return 0, 0, err
 	}
 	if string(bytes.TrimSpace(data)) != "-1" {
-		if quota, err = parseValue(data); err != nil {
+		if quota, err = quotaRange.value(data); err != nil {
 			return 0, 0, err
 		}
 	}
 	period, err = readFile(g.group, "cpu.cfs_period_us", parseValue)
 	if isAbsentOrZero(period, err) {
 		return quota, DefaultPeriodUsec, nil
+	}
+	if err == nil {
+		err = periodRange.check(period)
 	}
 	return quota, period, err
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/price"
-	"github.com/noderes/kubectl-noderes/pkg/manifest"
 )
 
 // karpenterOptions are what a question supposes of Karpenter and of Cluster Autoscaler.
@@ -57,9 +56,7 @@ func (o *karpenterOptions) readPrices() (err error) {
 		if data, err = readFile(o.pricesFile, maxPriceFile); err != nil {
 			return fmt.Errorf("--prices: %w", err)
 		}
-		if data, err = manifest.Text(data); err == nil {
-			o.prices, err = price.ReadCatalog(string(data))
-		}
+		o.prices, err = parsePrices(data)
 	}
 	if err != nil {
 		return fmt.Errorf("--prices=%s: %w", o.pricesFile, err)

@@ -12,10 +12,10 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
 	kjson "sigs.k8s.io/json"
 	"sigs.k8s.io/yaml"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/unwrap"
 )
 
 // Object is one object of a file.
@@ -63,12 +63,26 @@ func Kinds(objects []Object) string {
 // maxNamedFiles is how many files are named.
 const maxNamedFiles = 3
 
-// Parse reads the objects of a text: documents of YAML, or objects of JSON one after the other. Lists are taken apart.
+// Parse reads the objects of a text: documents of YAML, or objects of JSON one after the other. Lists are taken apart. If the text
+// is not valid as it is, the objects are those of its blocks, as in a Markdown file or a terminal's log.
 func Parse(data []byte, file string) ([]Object, error) {
-	text, err := Text(data)
-	if err != nil {
+	if _, err := Text(data); err != nil {
 		return nil, fmt.Errorf("%s: %w", file, err)
 	}
+	blocks, err := unwrap.Parse(data, func(text []byte) ([]Object, error) {
+		objects, err := parseText(text, file)
+		if err != nil && !objectKey.Match(text) {
+			err = unwrap.Unrelated(err)
+		}
+		return objects, err
+	})
+	return slices.Concat(blocks...), err
+}
+
+// objectKey is in every text that is meant to hold an object.
+var objectKey = regexp.MustCompile(`(?m)(?:^|[\s{,])"?(?:kind|apiVersion|metadata|spec)"?:`)
+
+func parseText(text []byte, file string) ([]Object, error) {
 	documents, place := documents(text), file
 	if place == "-" {
 		place = "standard input"
@@ -79,6 +93,7 @@ func Parse(data []byte, file string) ([]Object, error) {
 		if len(documents) > 1 {
 			o.Place = fmt.Sprintf("%s, document %d", place, i+1)
 		}
+		var err error
 		if o.JSON, err = toJSON(document); err != nil {
 			return nil, o.Wrap(fmt.Errorf("not an object in YAML or JSON: %w%s", err, notYAML(document)))
 		}
@@ -106,18 +121,11 @@ func toJSON(document []byte) ([]byte, error) {
 	return document, errors.Join(twice...)
 }
 
-// notYAML names what people leave in a text or their editors put there, and YAML does not take.
+// notYAML names what editors put into a text and YAML does not accept.
 func notYAML(document []byte) string {
-	start := bytes.TrimSpace(document)
 	switch {
 	case !utf8.Valid(document):
 		return "; save it as UTF-8"
-	case bytes.HasPrefix(start, []byte("```")):
-		return "; remove the ``` lines around it"
-	case bytes.HasPrefix(start, []byte("$ ")):
-		return "; remove the shell command from it"
-	case bytes.Contains(document, []byte("\u00a0")):
-		return "; it contains non-breaking spaces, as text copied from a web page can: replace them with plain spaces"
 	case bytes.Contains(document, []byte("\n\t")) || bytes.Contains(document, []byte(" \t")):
 		return "; it is indented with a tab: use spaces"
 	}
@@ -199,14 +207,7 @@ func withKind(item []byte, apiVersion, kind string) []byte {
 }
 
 // Text removes byte order marks, and converts UTF-16, which Windows shells write, to UTF-8.
-func Text(data []byte) ([]byte, error) {
-	text, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), data)
-	text = bytes.ReplaceAll(text, []byte("\n\ufeff"), []byte("\n")) // of a file that was put behind another
-	if err == nil && bytes.IndexByte(text, 0) >= 0 {
-		err = errors.New("not text: it contains a NUL byte")
-	}
-	return text, err
-}
+func Text(data []byte) ([]byte, error) { return unwrap.Decode(data) }
 
 // documents cuts a text; those without content are left out.
 func documents(text []byte) [][]byte {

@@ -129,7 +129,7 @@ func (p *parser) current() *report {
 // record reads one record of the log, whose message may be of several lines.
 func (p *parser) record(number int, h head, text []byte) {
 	p.time(&h)
-	if h.host != nil && !h.foreign && p.log.Host == "" { // "Hardware name: …" looks like a host and another writer
+	if p.log.Host == "" && !h.foreign && isHostName(h.host) { // "Hardware name: …" looks like a host and another writer
 		p.log.Host = string(h.host)
 	}
 	if k, ok := parseUserKill(&h, text); ok {

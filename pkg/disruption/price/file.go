@@ -3,10 +3,31 @@ package price
 import (
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 )
+
+// A large region has about 1,000 instance types and 20,000 offerings, in 6 zones and 3 capacity types. Each is tried for every node.
+const (
+	maxTypes      = 10_000
+	maxOfferings  = 100_000
+	maxTableLines = maxOfferings
+	maxTableBytes = 16 << 20
+)
+
+func (m Metrics) checkSize() error {
+	offerings := 0
+	for _, of := range m.Types {
+		offerings += len(of)
+	}
+	if len(m.Types) > maxTypes || offerings > maxOfferings {
+		return fmt.Errorf("more than %d instance types or %d prices: keep only those of the cluster's region", maxTypes, maxOfferings)
+	}
+	return nil
+}
 
 // ReadFile reads prices that someone states: a table of instance types, their zone ("*" for every other), capacity type and dollars an
 // hour, with comments after #; or the Prometheus text of Karpenter's controller. Nothing of a file that is wrong in any line is used.
@@ -24,7 +45,16 @@ func ReadCatalog(text string) (Metrics, error) {
 		if err == nil && len(m.Types) == 0 {
 			err = fmt.Errorf("no series %s in the metrics", OfferingPrice)
 		}
+		if err == nil {
+			err = m.checkSize()
+		}
 		return m, err
+	}
+	if strings.Count(text, "\n") > maxTableLines {
+		return Metrics{}, fmt.Errorf("more than %d lines: keep only the prices of the cluster's region", maxTableLines)
+	}
+	if len(text) > maxTableBytes {
+		return Metrics{}, fmt.Errorf("a table larger than %d MiB: keep only the columns %s", maxTableBytes>>20, strings.Join(columns, ","))
 	}
 	t, err := readTable(text)
 	if err != nil {
@@ -45,6 +75,9 @@ func ReadCatalog(text string) (Metrics, error) {
 	if len(m.Types) == 0 {
 		return Metrics{}, errors.New("no prices found; fill in at least one line of " + strings.Join(columns, ","))
 	}
+	if err := m.checkSize(); err != nil {
+		return Metrics{}, err
+	}
 	m.Rates = takeRates(m.Types)
 	return m, m.Rates.validate()
 }
@@ -61,4 +94,26 @@ func isMetrics(text string) bool {
 		}
 	}
 	return false
+}
+
+// Add adds the prices and sizes of another table. A price that both have is an error.
+func (m *Metrics) Add(other Metrics) error {
+	if m.Rates == nil {
+		m.Rates = other.Rates
+	} else if other.Rates != nil {
+		return fmt.Errorf("duplicate prices for %s and %s", PerCPU, PerGiB)
+	}
+	for _, name := range slices.Sorted(maps.Keys(other.Types)) {
+		for offering, value := range other.Types[name] {
+			if _, twice := m.Types[name][offering]; twice {
+				return fmt.Errorf("duplicate price for %s", name)
+			}
+			add(m.Types, name, offering, value)
+		}
+	}
+	if m.Sizes == nil {
+		m.Sizes = other.Sizes
+	}
+	maps.Copy(m.Sizes, other.Sizes)
+	return m.checkSize()
 }

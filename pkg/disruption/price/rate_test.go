@@ -1,6 +1,7 @@
 package price
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -32,5 +33,17 @@ func TestRates(t *testing.T) {
 	}
 	if _, err := ReadCatalog(header + "per-cpu,*,spot,1\nper-gib,*,on-demand,1\n"); err == nil || !strings.Contains(err.Error(), "together") {
 		t.Errorf("half a rate: %v", err)
+	}
+}
+
+func TestOversizedTableIsRejected(t *testing.T) {
+	for want, rows := range map[string]int{"more than 100000 lines": 600_000, "more than 10000 instance types": 10_001} {
+		var table strings.Builder
+		for i := range rows {
+			fmt.Fprintf(&table, "t%d,*,spot,0.1\n", i)
+		}
+		if _, err := ReadCatalog(table.String()); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%d rows: %v", rows, err)
+		}
 	}
 }

@@ -113,8 +113,10 @@ func header(cells, columns []string) []int {
 
 // plain lowercases a word and removes its separators.
 func plain(word string) string {
-	return strings.NewReplacer(" ", "", "_", "", "-", "").Replace(strings.ToLower(word))
+	return wordSeparators.Replace(strings.ToLower(word))
 }
+
+var wordSeparators = strings.NewReplacer(" ", "", "_", "", "-", "")
 
 // capacityTypes are those of Karpenter by their plain words; any other word is a mistake, or means that the columns are in another order.
 var capacityTypes = map[string]string{"ondemand": "on-demand", "spot": "spot", "reserved": "reserved"}

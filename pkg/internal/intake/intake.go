@@ -43,7 +43,11 @@ func JSON(data []byte) ([]byte, error) {
 // Mask only masks the strings of any JSON.
 func Mask(data []byte) []byte { return rewriteStrings(data, masked) }
 
-func masked(_ field, value []byte) (string, bool) {
+func masked(at field, value []byte) (string, bool) {
+	if maxBytes := at.messageLimit(); maxBytes > 0 {
+		text := mask.Message(string(value), maxBytes)
+		return text, text != string(value)
+	}
 	if mask.Needless(value) {
 		return "", false
 	}
@@ -85,6 +89,17 @@ func (f field) holdsName() bool {
 		return key == "host"
 	}
 	return f.isLabel() || slices.Contains([]string{"nodeName", "nominatedNodeName", "reportingInstance"}, key)
+}
+
+// messageLimit is the length to which a field of free text is cut, and 0 for other fields.
+func (f field) messageLimit() int {
+	switch {
+	case string(f.key) != "message" && string(f.key) != "note":
+		return 0
+	case string(f.parent) == "terminated":
+		return mask.MaxTerminationBytes
+	}
+	return mask.MaxMessageBytes
 }
 
 func (f field) isLabel() bool {

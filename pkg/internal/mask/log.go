@@ -26,7 +26,7 @@ func appendLine(out, line []byte) []byte {
 	if before, parameters, ok := strings.Cut(text, "ommand line: "); ok {
 		text = before + "ommand line: " + KernelParameters(parameters)
 	}
-	return append(append(out, Text(text)...), end...)
+	return append(append(out, maskRandom(Text(text))...), end...)
 }
 
 // LogReader is [Log] for a stream. A line of more than 64 KiB is masked in parts.

@@ -1,7 +1,9 @@
-// Package mask replaces the credentials that it recognizes in free text. It matches patterns, not meaning. Masking is idempotent.
+// Package mask replaces the credentials that it recognizes in free text. It matches patterns and randomness, not meaning.
+// Masking is idempotent.
 package mask
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 
@@ -11,10 +13,13 @@ import (
 // Masked replaces a credential.
 const Masked = "xxxxx"
 
-// tokenPrefixes begin the tokens of GitHub, GitLab, Slack, Stripe and Google.
-var tokenPrefixes = []string{"ghp_", "gho_", "ghs_", "github_pat_", "glpat-", "xoxb-", "xoxp-", "sk_live_", "AIza"}
+// tokenPrefixes begin the tokens of GitHub, GitLab, Slack, Stripe, Google, OpenAI, Anthropic, Vault, Hugging Face and npm.
+var tokenPrefixes = []string{"ghp_", "gho_", "ghs_", "github_pat_", "glpat-", "xoxb-", "xoxp-", "sk_live_", "rk_live_", "sk_test_", "AIza", "sk-", "hvs.", "hf_", "npm_"}
 
-const slackHook = "https://hooks.slack.com/"
+const slackHook = "hooks.slack.com/"
+
+// argument is a word of a command line, with its quotes.
+const argument = `(?:'[^'\n]*'|\\*"[^"\n]*"|[^\s'"]+)`
 
 // patterns are the forms in which credentials and commands appear in messages. A pattern is tried only if the text has one of its
 // hints: there may be millions of messages, and few match.
@@ -32,8 +37,8 @@ var patterns = []struct {
 	{[]string{"' exited with"}, lazyregexp.New(`(?s)(command ').*?(' exited with)`), "${1}" + Masked + "${2}"},
 	{[]string{"hook ("}, lazyregexp.New(`(?s)(lifecycle hook \().*?(\) for Container)`), "${1}" + Masked + "${2}"},
 	{[]string{"Mounting arguments"}, lazyregexp.New(`(Mounting arguments:.* -o )\S+`), "${1}" + Masked},
-	// URLs and data source names. An image digest has an @ too, but no colon before it.
-	{[]string{"@"}, lazyregexp.New(`(://)[^\s/:@"]*:(?:[^\s"/]*|[^\s"0-9][^\s"]*)@`), "${1}" + Masked + "@"},
+	// URLs and data source names. Digits before a slash are a port if a longer path follows them.
+	{[]string{"@"}, lazyregexp.New(`(://)[^\s/:@"]*:(?:[^\s"/]*|[0-9]*[^\s"0-9/][^\s"]*|[0-9]*/[^\s"/]+)@`), "${1}" + Masked + "@"},
 	{[]string{"p://", "ps://", "ssh://", "git://", "P://", "PS://"}, lazyregexp.New(`((?i:https?|ssh|git)://)[^\s/:@"]+@`), "${1}" + Masked + "@"},
 	{[]string{"?"}, lazyregexp.New(`(/[^\s"'?]*\?)[^\s"'\\]*[^\s"'\\:,.)]`), "${1}" + Masked},
 	{[]string{"@tcp("}, lazyregexp.New(`[^\s:"'=]+:[^\s"']+@tcp\(`), Masked + "@tcp("},
@@ -44,11 +49,13 @@ var patterns = []struct {
 	// Command lines that a shell traces, and lines of configuration files that an error quotes.
 	{[]string{"curl "}, lazyregexp.New(`(\bcurl (?:[^\n]*? )?(?:-u|--user) ['"]?)[^\s:'"]*:[^\s'"]+`), "${1}" + Masked},
 	{[]string{"mysql", "mariadb"}, lazyregexp.New(`(\b(?:mysql|mariadb)[\w-]* (?:[^\n]*? )?-p['"]?)[^\s'"]+`), "${1}" + Masked},
+	{[]string{"-cli ", "sshpass ", " login ", "mongo", "sqlcmd "}, lazyregexp.New(`(\b(?:(?:redis|valkey|keydb)-cli (?:[^\n]*? )?-a|(?:sshpass|(?:docker|podman|oc|az|registry) login|mongo\w*) (?:[^\n]*? )?-p|sqlcmd (?:[^\n]*? )?-P) +)` + argument), "${1}" + Masked},
+	{[]string{"PASSWORD ", "assword ", " BY ", " by '"}, lazyregexp.New(`((?i:\bpassword|\bidentified (?:with \w+ )?by) +\\*')(?:[^'\n]|'')+?(\\*'(?:[^']|$))`), "${1}" + Masked + "${2}"},
 	{[]string{"requirepass ", "masterauth "}, lazyregexp.New(`(\b(?:requirepass|masterauth) \\?['"]?)[^\s'"\\]+`), "${1}" + Masked},
 	{[]string{"assword>"}, lazyregexp.New(`(<\w*[Pp]assword>)[^<\n]+(</)`), "${1}" + Masked + "${2}"},
 	// Credentials that are known by their form. A capital letter distinguishes them from the names of objects.
-	{tokenPrefixes, lazyregexp.New(`\b(?:` + strings.Join(tokenPrefixes, "|") + `)[\w-]*[A-Z][\w-]{8,}`), Masked},
-	{[]string{slackHook}, lazyregexp.New(`(hooks\.slack\.com/services/)[\w/]+`), "${1}" + Masked},
+	{tokenPrefixes, lazyregexp.New(`\b(?:` + strings.ReplaceAll(strings.Join(tokenPrefixes, "|"), ".", `\.`) + `)[\w-]*[A-Z][\w-]{8,}`), Masked},
+	{[]string{slackHook}, lazyregexp.New(`\b(hooks\.slack\.com/services/)[\w/]+`), "${1}" + Masked},
 	{[]string{"eyJ"}, lazyregexp.New(`\beyJ[\w-]{8,}\.[\w-]{8,}\.[\w-]*`), Masked},
 	{[]string{"AKIA", "ASIA"}, lazyregexp.New(`\bA[KS]IA[A-Z0-9]{16}\b`), Masked},
 	{[]string{"PRIVATE KEY-"}, lazyregexp.New(`(?s)-----BEGIN [A-Z ]*PRIVATE KEY-----.*?(?:-----END [A-Z ]*PRIVATE KEY-----|$)`), Masked},
@@ -57,44 +64,79 @@ var patterns = []struct {
 // mirrorQuery is how containerd names the upstream registry to a mirror, which a rule reads.
 var mirrorQuery = lazyregexp.New(`^/[^?]*/(?:manifests|blobs)/[^?]*\?ns=[a-z0-9.-]+(?::[0-9]+)?$`)
 
-// Text masks a message.
+// Text masks any string, also a name or an argument. Use [Message] for what a program wrote.
 func Text(text string) string {
 	for _, m := range patterns {
 		if slices.ContainsFunc(m.hints, func(hint string) bool { return strings.Contains(text, hint) }) {
-			text = m.pattern().ReplaceAllStringFunc(text, func(match string) string {
-				if mirrorQuery().MatchString(match) {
-					return match
-				}
-				return m.pattern().ReplaceAllString(match, m.with)
-			})
+			text = replace(text, m.pattern(), m.with)
 		}
 	}
 	return maskNamed(text)
 }
 
+func replace(text string, pattern *regexp.Regexp, with string) string {
+	var out []byte
+	copied := 0
+	for _, at := range pattern.FindAllStringSubmatchIndex(text, -1) {
+		isDigest := strings.HasPrefix(text[at[1]-1:], digestMark)
+		if !isDigest && !mirrorQuery().MatchString(text[at[0]:at[1]]) {
+			out, copied = pattern.ExpandString(append(out, text[copied:at[0]]...), with, text, at), at[1]
+		}
+	}
+	return string(out) + text[copied:]
+}
+
+// digestMark follows the name of an image, which can look like a user and a password: host:5000/name@sha256:0a1b.
+const digestMark = "@sha256:"
+
 // Needless reports whether Text would certainly leave a text alone, as it does names, UIDs and times. It is much faster than Text.
 func Needless(text []byte) bool {
-	const shortestToken = 20
-	if len(text) >= shortestToken && (hasAt(text, 0, slackHook) || slices.ContainsFunc(tokenPrefixes, func(p string) bool { return text[0] == p[0] && hasAt(text, 0, p) })) {
-		return false
-	}
+	name := 0 // where the current one begins
 	for i, c := range text {
-		switch c {
-		case ' ', '=', '?', '{', '[', '"', '\'', '\t', '<':
+		switch {
+		case isNameByte(c):
+			if beginsKnownForm[c] && beginsWord(text, i) && hasKnownForm(text[i:]) {
+				return false
+			}
+			continue
+		case c == ':' && mayBeSecretName(text[name:i]), c == '@' && !hasPrefix(text[i:], digestMark):
 			return false
-		case '@':
-			if !hasAt(text, i, "@sha256:") {
-				return false
-			}
-		case 'J', 'I':
-			if hasAt(text, i-2, "eyJ") || hasAt(text, i-2, "AKIA") || hasAt(text, i-2, "ASIA") {
-				return false
-			}
+		case strings.IndexByte(":@/+,", c) < 0:
+			return false
 		}
+		name = i + 1
 	}
 	return true
 }
 
-func hasAt(text []byte, i int, part string) bool {
-	return i >= 0 && i+len(part) <= len(text) && string(text[i:i+len(part)]) == part
+// knownForms begin the credentials that need no other text around them, and beginsKnownForm has their first bytes.
+var (
+	knownForms      = slices.Concat(tokenPrefixes, []string{slackHook, "eyJ", "AKIA", "ASIA"})
+	beginsKnownForm = func() (begins [256]bool) {
+		for _, form := range knownForms {
+			begins[form[0]] = true
+		}
+		return begins
+	}()
+)
+
+func hasKnownForm(text []byte) bool {
+	return slices.ContainsFunc(knownForms, func(form string) bool { return hasPrefix(text, form) })
+}
+
+// beginsWord is \b of a regular expression, before a letter.
+func beginsWord(text []byte, i int) bool {
+	return i == 0 || (!isAlphanumeric(text[i-1]) && text[i-1] != '_')
+}
+
+// mayBeSecretName avoids the slow test for the hours and minutes of a time.
+func mayBeSecretName(name []byte) bool {
+	if len(name) == 0 || (isDigit(name[len(name)-1]) && !slices.Contains(name, '_')) {
+		return false
+	}
+	return isSecretName(string(name))
+}
+
+func hasPrefix(text []byte, prefix string) bool {
+	return len(text) >= len(prefix) && string(text[:len(prefix)]) == prefix
 }

@@ -1,6 +1,8 @@
 package mask
 
 import (
+	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 	"testing/iotest"
@@ -36,6 +38,17 @@ func TestMask(t *testing.T) {
 		`no route to jdbc:oracle:thin:a/hush@db`:                                                                    `no route to jdbc:oracle:thin:xxxxx@db`,
 		`ghp_` + strings.Repeat("Hush", 9):                                                                          `xxxxx`,
 		slackHook + `services/T0/B0/hush`:                                                                           slackHook + `services/xxxxx`,
+		`DB_PASSWORD:hush`:                                                                                          `DB_PASSWORD:xxxxx`,
+		`token:ghp_` + strings.Repeat("Hush", 9):                                                                    `token:xxxxx`,
+		`api_key:hush`:                                                                                              `api_key:xxxxx`,
+		`to postgres://app:12ab/cd@db:5432/x or amqp://app:12/cd@mq`:                                                `to postgres://xxxxx@db:5432/x or amqp://xxxxx@mq`,
+		`+ redis-cli -h cache -a hush ping`:                                                                         `+ redis-cli -h cache -a xxxxx ping`,
+		`sshpass -p 'hu sh' ssh a; docker login -u a -p hush r`:                                                     `sshpass -p xxxxx ssh a; docker login -u a -p xxxxx r`,
+		`ALTER USER app WITH PASSWORD 'hu''sh'; CREATE USER a IDENTIFIED BY 'hush'`:                                 `ALTER USER app WITH PASSWORD 'xxxxx'; CREATE USER a IDENTIFIED BY 'xxxxx'`,
+		`Incorrect API key provided: sk-proj-Hush3abcdefghijklmnop`:                                                 `Incorrect API key provided: xxxxx`,
+		`the password is hush and the token is h0u1s2h3`:                                                            `the password is xxxxx and the token is xxxxx`,
+		`AUTH=hush TOKENS=hu,sh MAX_TOKENS=5`:                                                                       `AUTH=xxxxx TOKENS=xxxxx MAX_TOKENS=5`,
+		"DB_PASSWORD=correct horse battery\n  password: hu sh\nPORT=5":                                              "DB_PASSWORD=xxxxx\n  password: xxxxx\nPORT=5",
 		`'password'=>'hush'`:                                                                                        `'password'=>'xxxxx'`,
 	} {
 		if got := Text(text); got != want || Text(got) != got || Needless([]byte(text)) {
@@ -51,6 +64,7 @@ func TestMask(t *testing.T) {
 		`open /etc/passwd: no such file`, `failed to fetch oauth token: 401 Unauthorized`, `pull image "vault-token:1.2" for {a}`,
 		`volume "api-token": timed out`, `failed: ExpiredToken: The token expired`, `use --node-pod-pull-secret or a mirror`, `topologyKey=zone`,
 		`DB_PASSWORD_FILE=/run/a`, `pod glpat-rotator-84bbfd468c-n4k9n`, `Authorization: token expired`, `mysql --port=1 failed`,
+		`password is required`, `the password is incorrect.`, `token is malformed`, `docker-pullable://registry.example:5000/a@sha256:0a1b`,
 	} {
 		if got := Text(text); got != text {
 			t.Errorf("%s became %s", text, got)
@@ -74,4 +88,74 @@ func FuzzMask(f *testing.F) {
 			t.Errorf("%q", got)
 		}
 	})
+}
+
+func FuzzNeedlessAgreesWithText(f *testing.F) {
+	for _, seed := range []string{"DB_PASSWORD:a", "PASSWORD_2:a", "a,token:h0u1s2h3", "a/ghp_HushHushHush", "a://b:c@sha256:0", "2026-01-05T10:10:00Z", slackHook + "services/a"} {
+		f.Add(seed)
+	}
+	f.Fuzz(checkNeedless)
+}
+
+func checkNeedless(t *testing.T, text string) {
+	if got := Text(text); Needless([]byte(text)) && got != text {
+		t.Errorf("the fast path keeps %q, which Text turns into %q", text, got)
+	}
+}
+
+// Random bytes rarely spell a pattern, so this joins the parts of patterns.
+func TestNeedlessAgreesWithText(t *testing.T) {
+	parts := slices.Concat(knownForms, passwordEndings, proseEndings, strings.Fields(": : : / / , + - _ . :// @ @sha256: jdbc:oracle: thin services/ AUTH TOKENS _KEY PASSWORD_ 2 a HushHush12345678 https"))
+	rng := rand.New(rand.NewPCG(1, 2))
+	for range 100_000 {
+		var text string
+		for range 1 + rng.IntN(6) {
+			text += parts[rng.IntN(len(parts))]
+		}
+		checkNeedless(t, text)
+	}
+}
+
+func TestMessageMasksRandomWords(t *testing.T) {
+	rng := rand.New(rand.NewPCG(3, 4))
+	const base62 = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789"
+	for _, c := range []struct {
+		alphabet       string
+		length, atMost int
+	}{{base62, 20, 60}, {base62, 32, 20}, {base62 + "+/", 40, 10}, {base62 + "-_", 64, 2}, {base62[26:], 32, 30}} {
+		leaked := 0
+		for range 1000 {
+			word := make([]byte, c.length)
+			for i := range word {
+				word[i] = c.alphabet[rng.IntN(len(c.alphabet))]
+			}
+			if strings.Contains(Message("rejected "+string(word)+" for app", MaxMessageBytes), string(word)) {
+				leaked++
+			}
+		}
+		if t.Logf("%d of 1000 words of %d characters remain", leaked, c.length); leaked > c.atMost {
+			t.Fail()
+		}
+	}
+	for _, text := range []string{
+		"FailedCreatePodSandBox NetworkPluginNotReady SMTAlignmentError ContainerGCFailed InvalidAMIID.NotFound NodeHasNoDiskPressure OCIRuntimeCreateFailed",
+		"InsufficientFreeAddressesInSubnet VcpuLimitExceeded EC2NodeClassNotReady ec2:DescribeIPv6Pools MaxIPv4AddressesPerENI Standard_NC24ads_A100_v4",
+		"/var/lib/kubelet/pods/c75dc2eb-8ab7-4440-9033-06ff5a2383c8/volumes/kubernetes.io~csi/pvc-0a1b2c3d-8ab7-4440-9033-06ff5a2383c8",
+		"containerd://5be0c1f3a9d84e6f8a2b7c90d1e3f456a7b8c9d0e1f2a3b4c5d6e7f8091a2b3c i-0123456789abcdef0 web-5d4f8c7b9d-x2k9q 0x00007f3a9d84e6f8a2b7c90d1e3f456a",
+		"java.lang.OutOfMemoryError at org/apache/Http11NioProtocol$Http11Processor 2026-01-05T10:10:00Z GPU-5be0c1f3-a9d8-4e6f-8a2b-7c90d1e3f456",
+	} {
+		if got := Message(text, MaxMessageBytes); got != text {
+			t.Errorf("%s became %s", text, got)
+		}
+	}
+}
+
+func TestMessageKeepsBothEnds(t *testing.T) {
+	got := Message("panic: first\n"+strings.Repeat("a line of the stack é\n", 200)+"last words", MaxTerminationBytes)
+	if len(got) > MaxTerminationBytes || !strings.HasPrefix(got, "panic: first") || !strings.HasSuffix(got, "last words") {
+		t.Errorf("%d bytes: %s", len(got), got)
+	}
+	if again := Message(got, MaxTerminationBytes); again != got {
+		t.Errorf("masked again: %s", again)
+	}
 }

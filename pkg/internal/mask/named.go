@@ -33,6 +33,11 @@ func maskNamed(text string) string {
 // valueOf locates the credential that follows the name text[start:end]. The range is empty if there is none.
 func valueOf(text string, start, end int) (from, to int) {
 	before, name, rest := text[:start], text[start:end], text[end:]
+	if stated := statedValue(name, rest); stated > 0 {
+		opening := quoteAt(rest[stated:])
+		from = end + stated + len(opening)
+		return from, from + valueLength(text[from:], opening)
+	}
 	inSentence := strings.HasPrefix(rest, " ") && !strings.HasPrefix(rest, " =") && !strings.HasPrefix(name, "--")
 	if inSentence || !isSecretName(name) {
 		return 0, 0
@@ -55,6 +60,10 @@ func valueOf(text string, start, end int) (from, to int) {
 	from = len(text) - len(value) + len(opening)
 	to = from + valueLength(text[from:], opening)
 
+	if opening == "" && closing == "" && separator != " " && beginsLine(before) {
+		to = from + lineValueLength(text[from:], to-from)
+	}
+
 	var isCredential bool
 	switch {
 	case separator == "":
@@ -67,7 +76,8 @@ func valueOf(text string, start, end int) (from, to int) {
 	case strings.HasSuffix(before, "/"): // a path, an image or NAMESPACE/NAME
 	case !spaced && opening == "": // a map or a struct as Go prints it, but not an image and its tag
 		inGoValue := strings.Contains(before, "{") || strings.Contains(before, "map[")
-		isCredential = !strings.HasSuffix(before, `"`) && (inGoValue || endsIn(name, "password"))
+		maybeImage := isProse(name) && (strings.Contains(name, "-") || !looksGenerated(text[from:to]))
+		isCredential = !strings.HasSuffix(before, `"`) && (inGoValue || !maybeImage)
 	default:
 		maybeSentence := opening == "" && isProse(name) && !beginsEntry(before)
 		isCredential = !maybeSentence || looksGenerated(text[from:to])
@@ -76,6 +86,57 @@ func valueOf(text string, start, end int) (from, to int) {
 		return 0, 0
 	}
 	return from, to
+}
+
+// statedValue is where the value begins in the rest of "password is VALUE", and 0 for "password is wrong" and other text.
+func statedValue(name, rest string) int {
+	for _, verb := range []string{" is: ", " is ", " was "} {
+		value, stated := strings.CutPrefix(rest, verb)
+		if !stated || !isSecretName(name) {
+			continue
+		}
+		if quoteAt(value) != "" {
+			return len(verb)
+		}
+		word := strings.TrimRight(value[:valueLength(value, "")], ".,;:!)")
+		if !isOrdinaryWord(word, isProse(name)) {
+			return len(verb)
+		}
+	}
+	return 0
+}
+
+// predicates are what messages say about a password. Any other word may be the password, unless it is a participle.
+var predicates = strings.Fields(`a an the not no too wrong incorrect invalid valid correct empty blank null nil none unset set weak
+	short long mandatory optional unknown unavailable in on at for being now still already also only either about stale bad ok`)
+
+func isOrdinaryWord(word string, afterProse bool) bool {
+	if afterProse {
+		return !looksGenerated(word)
+	}
+	word = strings.ToLower(word)
+	participle := strings.HasSuffix(word, "ed") || strings.HasSuffix(word, "ing")
+	onlyLetters := strings.Trim(word, "abcdefghijklmnopqrstuvwxyz") == ""
+	return word == "" || slices.Contains(predicates, word) || (participle && onlyLetters)
+}
+
+// beginsLine reports whether what follows a text is the key of a line in a file of settings or in the output of env.
+func beginsLine(before string) bool {
+	before = strings.TrimRight(strings.TrimSuffix(before, "export "), " \t+")
+	return before == "" || strings.HasSuffix(before, "\n")
+}
+
+// lineValueLength extends an unquoted value of the given length over further words, up to the next setting or the end of the line.
+func lineValueLength(text string, length int) int {
+	for length > 0 && length < len(text) && text[length] == ' ' {
+		rest := strings.TrimLeft(text[length:], " ")
+		word := rest[:valueLength(rest, "")]
+		if word == "" || word[0] == '-' || strings.ContainsAny(word, "=:") {
+			break
+		}
+		length = len(text) - len(rest) + len(word)
+	}
+	return length
 }
 
 // quoteAt is the quotation mark that a text begins with, including the backslashes that escape it.
@@ -134,11 +195,22 @@ func isSecretName(name string) bool {
 		return false
 	case endsInAny(name, passwordEndings), endsInAny(name, proseEndings), endsInWord(name, "pass"), endsInWord(name, "pw"), endsIn(name, "key_base"):
 		return true
+	case isVariableOfSecrets(name):
+		return true
 	case endsIn(name, "key"):
 		return strings.HasSuffix(name, "_KEY") || endsInAny(strings.TrimRight(name[:len(name)-len("key")], "_.-"), keyKinds)
 	}
 	endsInPass := strings.HasSuffix(name, "PASS") && !strings.HasSuffix(name, "BYPASS")
 	return endsInPass || strings.HasSuffix(name, "_AUTH") || isQualifiedPassword(name)
+}
+
+// isVariableOfSecrets is true for AUTH and for plurals such as API_TOKENS, but not for a count such as MAX_TOKENS.
+func isVariableOfSecrets(name string) bool {
+	if endsIn(name, "passwords") || name == "AUTH" {
+		return true
+	}
+	plural := slices.ContainsFunc([]string{"TOKENS", "SECRETS", "_KEYS"}, func(ending string) bool { return strings.HasSuffix(name, ending) })
+	return plural && !strings.Contains(name, "MAX_") && !strings.Contains(name, "NUM_")
 }
 
 // isQualifiedPassword is true for DB_PASSWORD_PROD and PASSWORD_2, but not for a variable that says where a password is.

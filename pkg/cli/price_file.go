@@ -1,0 +1,42 @@
+package cli
+
+import (
+	"regexp"
+
+	"github.com/noderes/kubectl-noderes/pkg/disruption/price"
+	"github.com/noderes/kubectl-noderes/pkg/internal/unwrap"
+)
+
+// maxPastedPrices bounds a price file that is searched for blocks.
+const maxPastedPrices = 4 << 20
+
+// priceLine is a line of a table or a metric. A block without one is some other part of a pasted text.
+var priceLine = regexp.MustCompile(`(?mi)^karpenter_|[,;|\t][ "]*(?:on[ _-]?demand|spot|reserved)[ "]*[,;|\t]|[,;|\t].*[,;|\t].*[,;|\t][ "$]*[0-9]`)
+
+// parsePrices reads a price file, which may be pasted text. Several tables are read as one, so that a duplicate is an error.
+func parsePrices(data []byte) (price.Metrics, error) {
+	text, err := unwrap.Decode(data)
+	if err != nil {
+		return price.Metrics{}, err
+	}
+	if len(text) > maxPastedPrices {
+		return price.ReadCatalog(string(text))
+	}
+	tables, err := unwrap.Parse(text, func(text []byte) (price.Metrics, error) {
+		m, err := price.ReadCatalog(string(text))
+		if err != nil && !priceLine.Match(text) {
+			err = unwrap.Unrelated(err)
+		}
+		return m, err
+	})
+	if err != nil {
+		return price.Metrics{}, err
+	}
+	all := tables[0]
+	for _, more := range tables[1:] {
+		if err := all.Add(more); err != nil {
+			return price.Metrics{}, err
+		}
+	}
+	return all, nil
+}

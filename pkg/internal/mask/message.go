@@ -1,0 +1,136 @@
+package mask
+
+import (
+	"strings"
+	"unicode/utf8"
+)
+
+// Limits of messages. The scheduler and Karpenter list their reasons for each kind of node in one message, and rules read them all.
+// Of a termination message a reader needs the first error and the last lines, which the kubelet takes from 2 KiB of the log.
+const (
+	MaxMessageBytes     = 16 << 10
+	MaxTerminationBytes = 2 << 10
+)
+
+// Message is [Text] for free text that a program wrote. A list of patterns is always behind, so it also masks words that look random,
+// and cuts the middle out of a text that is longer than maxBytes.
+func Message(text string, maxBytes int) string {
+	text = maskRandom(Text(text))
+	if len(text) <= maxBytes {
+		return text
+	}
+	const omitted = "\n[...]\n"
+	keep := maxBytes/2 - 64 // masking again can lengthen a value at the cut
+	head, tail := text[:keep], text[len(text)-keep:]
+	if i := strings.LastIndexAny(head, " \n"); i > keep/2 {
+		head = head[:i]
+	}
+	if i := strings.IndexAny(tail, " \n"); i >= 0 && i < keep/2 {
+		tail = tail[i+1:]
+	}
+	return maskRandom(Text(strings.ToValidUTF8(head+omitted+tail, string(utf8.RuneError))))
+}
+
+// minRandomLength is that of the shortest word that is judged: below it, too many identifiers look random.
+const minRandomLength = 16
+
+// maskRandom masks the runs of base64 characters that look generated. IDs of containers, images, pods and machines are hexadecimal,
+// and the names of objects are in lower case, so rules lose neither.
+func maskRandom(text string) string {
+	var out strings.Builder
+	copied := 0
+	for i := 0; i < len(text); i++ {
+		start := i
+		for i < len(text) && (isAlphanumeric(text[i]) || isBase64Sign(rune(text[i]))) {
+			i++
+		}
+		if i-start < minRandomLength {
+			continue
+		}
+		if masked := maskRun(text[start:i]); masked != text[start:i] {
+			out.WriteString(text[copied:start])
+			out.WriteString(masked)
+			copied = i
+		}
+	}
+	if copied == 0 {
+		return text
+	}
+	return out.String() + text[copied:]
+}
+
+func isBase64Sign(r rune) bool { return strings.ContainsRune("+/-_", r) }
+
+// maskRun masks a run as a whole if most of it is random, and otherwise its random parts, as in a path.
+func maskRun(run string) string {
+	var mixed shape
+	parts := strings.FieldsFunc(run, isBase64Sign)
+	for _, part := range parts {
+		if s := shapeOf(part); s.lower > 0 && s.upper > 0 {
+			mixed.add(s)
+		}
+	}
+	if mixed.isRandom() && 5*mixed.length() >= 3*len(run) {
+		return Masked
+	}
+	var out strings.Builder
+	for _, part := range parts {
+		var signs string
+		signs, run, _ = strings.Cut(run, part)
+		inName := strings.HasSuffix(signs, "-") || strings.HasPrefix(run, "-")
+		if isRandomWord(part, inName) {
+			part = Masked
+		}
+		out.WriteString(signs + part)
+	}
+	return out.String() + run
+}
+
+func isRandomWord(word string, inName bool) bool {
+	const minSingleCase, minDigits = 24, 2
+	s := shapeOf(word)
+	switch {
+	case s.lower > 0 && s.upper > 0:
+		return s.isRandom()
+	case len(word) < minSingleCase, s.upper == 0 && inName:
+		return false
+	}
+	isHex := strings.Trim(strings.TrimPrefix(strings.TrimPrefix(word, "0x"), "pod"), "0123456789abcdefABCDEF") == ""
+	return !isHex && s.digits >= minDigits && s.pieces >= 2*minDigits+1
+}
+
+// shape counts the characters of a word and its pieces. A piece is a number, or letters up to the next capital after a small letter:
+// Failed, Create, Pod and Sandbox.
+type shape struct{ lower, upper, digits, pieces int }
+
+func shapeOf(word string) (s shape) {
+	for i := range len(word) {
+		c := word[i]
+		switch {
+		case isLower(c):
+			s.lower++
+		case isUpper(c):
+			s.upper++
+		default:
+			s.digits++
+		}
+		if i == 0 || isDigit(c) != isDigit(word[i-1]) || (isUpper(c) && isLower(word[i-1])) {
+			s.pieces++
+		}
+	}
+	return s
+}
+
+func (s *shape) add(other shape) {
+	s.lower, s.upper, s.digits, s.pieces = s.lower+other.lower, s.upper+other.upper, s.digits+other.digits, s.pieces+other.pieces
+}
+
+func (s shape) length() int { return s.lower + s.upper + s.digits }
+
+// isRandom goes by the mean length of a piece, which is 2.2 in random text and above 4 in most identifiers, and by the share of
+// capitals and digits, which is more than half in random text. An identifier with an acronym or a number has one of these signs, not both.
+func (s shape) isRandom() bool {
+	shortPieces := s.length() < 4*s.pieces
+	fewSmallLetters := 100*s.lower <= 67*s.length()
+	return s.length() >= minRandomLength && shortPieces && fewSmallLetters
+}
