@@ -54,7 +54,7 @@ func filter(name string, value any, parent map[string]any, program *settings) an
 	case name == "":
 		return value
 	case name == "mask" && isText:
-		return mask.Text(text)
+		return maskField(text, parent)
 	case name == "stock" && isText:
 		reason, _ := parent["reason"].(string)
 		kind, _ := parent["type"].(string)
@@ -80,6 +80,17 @@ func filter(name string, value any, parent map[string]any, program *settings) an
 		return redactAnnotations(value)
 	}
 	return nil
+}
+
+// maskField masks a message as free text, so that a bundle holds no more of it than the rules see.
+func maskField(text string, parent map[string]any) string {
+	switch {
+	case parent["message"] != text:
+		return mask.Text(text)
+	case parent["exitCode"] != nil:
+		return mask.Message(text, mask.MaxTerminationBytes)
+	}
+	return mask.Message(text, mask.MaxMessageBytes)
 }
 
 // specWriters reduces managedFields to the managers of the spec. The fields themselves would repeat the names of all variables.
@@ -119,5 +130,5 @@ func stockMessage(message, reason, conditionType string) string {
 	if message == "" || !fromTemplate {
 		return ""
 	}
-	return mask.Text(message)
+	return mask.Message(message, mask.MaxMessageBytes)
 }

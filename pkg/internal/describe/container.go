@@ -6,40 +6,59 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/fragment"
 )
 
 // maxContainers bounds the containers of a pod, because each event searches them.
 const maxContainers = 500
 
-func (o *object) containers(s section) (specs []corev1.Container, statuses []corev1.ContainerStatus) {
+func (o *object) containers(key string) (specs []corev1.Container, statuses []corev1.ContainerStatus) {
+	s := o.top.below(key)
 	if len(s) > maxContainers {
 		o.fail("the list of containers", s[0].key+", …")
 		return nil, nil
 	}
-	for _, b := range s {
+	for i, b := range s {
 		c := blocks(b.lines)
+		o.markContainer(b.key, c, i+1 < len(s) || o.top[len(o.top)-1].key != key)
 		specs = append(specs, corev1.Container{
-			Name: b.key, Image: c.value("Image"), Command: c.list("Command"), Args: c.list("Args"), Resources: o.requirements(c),
+			Name: b.key, Image: c.value("Image"), Command: c.list("Command"), Args: c.list("Args"),
+			Resources: corev1.ResourceRequirements{
+				Limits: o.amounts(c.below("Limits"), fragment.Limits(b.key)), Requests: o.amounts(c.below("Requests"), fragment.Requests(b.key)),
+			},
 			Env: environment(c.below("Environment")), VolumeMounts: mounts(c.list("Mounts")),
-			LivenessProbe: o.probe(c.value("Liveness")), ReadinessProbe: o.probe(c.value("Readiness")), StartupProbe: o.probe(c.value("Startup")),
+			LivenessProbe: o.probe(b.key, c.value("Liveness")), ReadinessProbe: o.probe(b.key, c.value("Readiness")), StartupProbe: o.probe(b.key, c.value("Startup")),
 		})
-		if !c.has("State") {
+		if !c.has("State") && !c.has("Last State") && !c.has("Restart Count") {
 			continue
 		}
 		statuses = append(statuses, corev1.ContainerStatus{
 			Name: b.key, Image: c.value("Image"), ImageID: c.value("Image ID"), ContainerID: c.value("Container ID"),
-			State: o.state(c.get("State")), LastTerminationState: o.state(c.get("Last State")),
+			State: o.state(b.key, c.get("State")), LastTerminationState: o.state(b.key, c.get("Last State")),
 			Ready: c.value("Ready") == "True", RestartCount: o.number(c.value("Restart Count")),
 		})
 	}
 	return specs, statuses
 }
 
+// amounts are a container's limits or requests. They are unseen if one of them cannot be parsed.
+func (o *object) amounts(s section, field fragment.Field) corev1.ResourceList {
+	for _, b := range s {
+		if _, valid := parseQuantity(b.value); !valid {
+			o.drop("the quantity", b.value)
+			fragment.MarkUnseen(&o.pod.ObjectMeta, field)
+			return nil
+		}
+	}
+	return o.resources(s)
+}
+
 func (o *object) requirements(s section) corev1.ResourceRequirements {
 	return corev1.ResourceRequirements{Limits: o.resources(s.below("Limits")), Requests: o.resources(s.below("Requests"))}
 }
 
-func (o *object) state(b block) (state corev1.ContainerState) {
+func (o *object) state(container string, b block) (state corev1.ContainerState) {
 	s := blocks(b.lines)
 	switch b.value {
 	case "":
@@ -48,15 +67,17 @@ func (o *object) state(b block) (state corev1.ContainerState) {
 	case "Waiting":
 		state.Waiting = &corev1.ContainerStateWaiting{Reason: s.value("Reason"), Message: s.value("Message")}
 	case "Terminated":
-		if !s.has("Exit Code") {
-			o.missing("Exit Code")
-		}
-		state.Terminated = &corev1.ContainerStateTerminated{
+		end := &corev1.ContainerStateTerminated{
 			Reason: s.value("Reason"), Message: s.value("Message"), ExitCode: o.number(s.value("Exit Code")), Signal: o.number(s.value("Signal")),
 			StartedAt: o.time(s.value("Started")), FinishedAt: o.time(s.value("Finished")),
 		}
+		if fragment.CompleteEnd(o.pod, container, end, s.has("Exit Code")) {
+			state.Terminated = end
+		} else {
+			o.set.Drop(`"%s: Terminated": its Reason or Exit Code is cut off`, b.key)
+		}
 	default:
-		o.fail("the state", b.value)
+		o.drop("the state", b.value)
 	}
 	return state
 }
@@ -101,14 +122,15 @@ var (
 	httpProbe = regexp.MustCompile(`^(\w+)://([^/]*):([^/:]*)(/.*)?$`)
 )
 
-func (o *object) probe(text string) *corev1.Probe {
+func (o *object) probe(container, text string) *corev1.Probe {
 	if text == "" {
 		return nil
 	}
 	m := probeForm.FindStringSubmatch(text)
 	if m == nil {
 		kind, _, _ := strings.Cut(text, " ") // the rest may hold a token
-		o.fail("the probe", kind)
+		o.drop("the probe", kind)
+		fragment.MarkUnseen(&o.pod.ObjectMeta, fragment.Settings(container))
 		return nil
 	}
 	p := &corev1.Probe{

@@ -1,21 +1,21 @@
-// Package describe rebuilds pods, nodes and their events from the output of kubectl describe. What that output leaves out stays
-// unset. An object with a value that cannot be parsed is left out whole, because an unset limit would mean that there is none.
+// Package describe rebuilds pods, nodes and their events from the output of kubectl describe, or from any part of it. What the
+// text does not show, or shows with a value that cannot be parsed, is marked as unseen, because an unset limit would mean that there is none.
 package describe
 
 import (
 	"fmt"
 	"regexp"
-	"strings"
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/fragment"
 )
 
 // Result is what a text describes.
 type Result struct {
-	Pods   []corev1.Pod
-	Nodes  []corev1.Node
-	Events []corev1.Event
+	*fragment.Set
 	// Now is when the text was printed, zero if that is not known. Events have times only if it is.
 	Now time.Time
 	// NowFrom is what Now was derived from.
@@ -32,37 +32,27 @@ type Broken struct {
 }
 
 var (
-	firstLines = regexp.MustCompile(`(?m)(?:^|\A\s+)Name:[ \t]+\S+[ \t\r]*\n[ \t]*(?:Namespace|Roles?):`)
-	nameLine   = regexp.MustCompile(`^Name:[ \t]+\S+$`)
+	nameLine = regexp.MustCompile(`^Name:[ \t]+\S+$`)
+	// signature is a line, or a pair of lines, that only kubectl describe and kubectl get events print.
+	signature = regexp.MustCompile(`(?m)^(?:[0-9]+[:-])?[ \t]*(?:Name:[ \t]+\S+[ \t\r]*\n\s*(?:Namespace|Roles?):|` +
+		`(?:Last )?State:[ \t]+(?:Running|Waiting|Terminated)[ \t\r]*$|Reason:[ \t]+(?:OOMKilled|Evicted|\w*Error|\w+BackOff|OutOf\w+)[ \t\r]*$|` +
+		`(?:Exit Code|Restart Count):[ \t]+[0-9]+[ \t\r]*$|(?:Limits|Requests|Capacity|Allocatable):\s+[a-z][\w./-]+:[ \t]+[0-9]|` +
+		`(?:Normal|Warning)[ \t]+[A-Z]\w+[ \t]+(?:[0-9]+[smhdy]|<\w+>)|(?:\S+[ \t]+){1,5}(?:Normal|Warning)[ \t]+[A-Z]\w+[ \t]+(?i:pod|node)/|` +
+		`(?:Ready|\w+Pressure)[ \t]+(?:True|False|Unknown)[ \t]+\w{3}, )`)
 )
 
-// Begins reports whether the start of a text looks like the output of kubectl describe, perhaps after some lines of other text.
-func Begins(start []byte) bool { return firstLines.Match(start) }
+// Recognizes reports whether a text has any part of the output of kubectl describe.
+func Recognizes(text []byte) bool { return signature.Match(text) }
 
-// Parse reads the objects of a text. fallback is taken as the time of printing if the text does not give one; it may be zero.
-func Parse(text string, fallback time.Time) Result {
-	var r Result
+// Parse adds the objects of texts to a set. fallback is taken as the time of printing if they do not give one; it may be zero.
+func Parse(into *fragment.Set, fallback time.Time, texts ...string) Result {
+	r := Result{Set: into}
 	var all []*object
-	for _, lines := range split(text) {
-		o := &object{top: blocks(lines)}
-		var kind string
-		switch {
-		case o.top.has("Node") && o.top.has("Namespace") && !o.top.has("Selector"):
-			kind, o.pod = "Pod", o.readPod()
-		case o.top.has("Roles") || o.top.has("Role"):
-			kind, o.node = "Node", o.readNode()
-		default:
-			r.Other++
-			continue
-		}
-		o.readEvents()
-		if o.err != nil {
-			r.Broken = append(r.Broken, Broken{kind, o.top.value("Name"), o.err})
-			continue
-		}
-		all = append(all, o)
-		if now, from := o.printedAt(); now.After(r.Now) {
-			r.Now, r.NowFrom = now, from
+	for _, text := range texts {
+		for _, lines := range split(text) {
+			if o := r.read(blocks(lines)); o != nil {
+				all = append(all, o)
+			}
 		}
 	}
 	if r.Now.IsZero() {
@@ -73,67 +63,65 @@ func Parse(text string, fallback time.Time) Result {
 			r.Now = o.newest
 		}
 	}
+	var alone []corev1.Event
 	for _, o := range all {
-		r.Events = append(r.Events, o.eventsAt(r.Now)...)
-		if o.pod != nil {
+		events := o.eventsAt(r.Now)
+		// The rows of kubectl get events name their own object.
+		alone = append(alone, slices.DeleteFunc(slices.Clone(events), func(e corev1.Event) bool { return e.InvolvedObject.Name == "" })...)
+		events = slices.DeleteFunc(events, func(e corev1.Event) bool { return e.InvolvedObject.Name != "" })
+		switch {
+		case o.pod != nil:
 			o.finishPod(r.Now)
-			r.Pods = append(r.Pods, *o.pod)
-		} else {
-			r.Nodes = append(r.Nodes, *o.node)
+			fragment.CompleteStatus(o.pod, events)
+			r.AddPod(*o.pod, events)
+		case o.node != nil:
+			r.AddNode(*o.node, events)
+		default:
+			r.AddEvents(events)
 		}
 	}
+	r.AddEvents(alone)
 	return r
 }
 
-// split returns the lines of each object, without the indentation that all of them have.
-func split(text string) [][]string {
-	lines := strings.Split(strings.TrimLeft(text, "\r\n"), "\n")
-	margin := ""
-	if content := strings.TrimLeft(lines[0], " \t"); strings.HasPrefix(content, "Name:") {
-		margin = strings.TrimSuffix(lines[0], content)
+// read returns nil for an object that is left out.
+func (r *Result) read(top section) *object {
+	o := &object{top: top, set: r.Set}
+	hasAny := func(keys ...string) bool { return slices.ContainsFunc(keys, top.has) }
+	kind := "Event"
+	switch {
+	case hasAny(nodeKeys...) && !top.has("Namespace"), slices.ContainsFunc(top.list("Conditions"), nodeCondition.MatchString):
+		kind, o.node = "Node", o.readNode()
+	case hasAny("Selector", "Pod Template", "API Version"):
+		r.Other++
+		return nil
+	case hasAny("Containers", "Init Containers", "Node", "QoS Class", "Controlled By", "Start Time", "Reason"):
+		kind = "Pod"
+		o.readPod()
+	case top.has("Name") && top.has("Events") && !top.has("Namespace"):
+		kind, o.node = "Node", o.readNode()
+	case top.has("Events") && (top.has("Name") || top.has("Status")):
+		kind = "Pod"
+		o.readPod()
+	case top.has("Name"):
+		r.Other++
+		return nil
 	}
-	for i, line := range lines {
-		lines[i] = strings.TrimRight(strings.TrimPrefix(line, margin), " \t\r")
+	o.readEvents()
+	if o.err != nil {
+		r.Broken = append(r.Broken, Broken{kind, top.value("Name"), o.err})
+		return nil
 	}
-	var objects [][]string
-	for i := 0; i < len(lines); i++ {
-		line := lines[i]
-		if nameLine.MatchString(line) {
-			objects = append(objects, nil)
-		}
-		if n := valueLines(lines[i:]); n > 1 {
-			line, i = strings.Join(lines[i:i+n], "\n"), i+n-1
-		}
-		if last := len(objects) - 1; last >= 0 && line != "" {
-			objects[last] = append(objects[last], line)
-		}
+	if now, from := o.printedAt(); now.After(r.Now) {
+		r.Now, r.NowFrom = now, from
 	}
-	return objects
-}
-
-var execProbe = regexp.MustCompile(`^    (?:Liveness|Readiness|Startup): +exec \[`)
-
-// valueLines counts the lines of a termination message or of a probe's script, which are printed as they are, without indentation.
-func valueLines(lines []string) int {
-	const maxLines = 200
-	message := strings.HasPrefix(lines[0], "      Message:")
-	if !message && !execProbe.MatchString(lines[0]) {
-		return 1
-	}
-	for n, line := range lines[:min(len(lines), maxLines)] {
-		switch {
-		case message && strings.HasPrefix(line, "      Exit Code:"):
-			return n
-		case !message && strings.Contains(line, "] delay="):
-			return n + 1
-		}
-	}
-	return 1
+	return o
 }
 
 // object is one described object while it is read.
 type object struct {
 	top    section
+	set    *fragment.Set
 	pod    *corev1.Pod
 	node   *corev1.Node
 	events []event
@@ -143,6 +131,9 @@ type object struct {
 	deleted *time.Duration
 	err     error // the first
 }
+
+// drop names a value that cannot be parsed, where the object is of use without it.
+func (o *object) drop(what, value string) { o.set.Drop("%s %.60q: it cannot be parsed", what, value) }
 
 func (o *object) fail(what, value string) {
 	if o.err == nil {
@@ -161,16 +152,13 @@ func (o *object) printedAt() (time.Time, string) {
 		}
 		return time.Time{}, ""
 	}
+	if o.pod == nil {
+		return time.Time{}, ""
+	}
 	for _, e := range o.events {
 		if e.Reason == "Scheduled" && e.aged && o.pod.Status.StartTime != nil {
 			return o.pod.Status.StartTime.Add(e.last), "Start Time plus the age of the Scheduled event"
 		}
 	}
 	return time.Time{}, ""
-}
-
-func (o *object) missing(section string) {
-	if o.err == nil {
-		o.err = fmt.Errorf("no %s: the text may be cut off", section)
-	}
 }

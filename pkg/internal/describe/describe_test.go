@@ -11,6 +11,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/utils/ptr"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/fragment"
 )
 
 const podText = `Name:             web-5d4-x
@@ -32,6 +34,8 @@ Init Containers:
       Started:      Tue, 10 Nov 2026 13:00:01 +0100
     Ready:          True
     Restart Count:  0
+    Environment:    <none>
+    Mounts:         <none>
 Containers:
   app:
     Container ID:  containerd://abc
@@ -109,6 +113,8 @@ System Info:
 Events:     <none>
 `
 
+func parse(text string, now time.Time) Result { return Parse(&fragment.Set{}, now, text) }
+
 func at(minute, second int) metav1.Time {
 	return metav1.NewTime(time.Date(2026, 11, 10, 12, minute, second, 0, time.UTC))
 }
@@ -169,17 +175,17 @@ func TestPod(t *testing.T) {
 		"plain": podText, "CRLF": strings.ReplaceAll(podText, "\n", "\r\n"), "after a prompt": "$ kubectl describe pod\n" + podText,
 		"indented": "    " + strings.ReplaceAll(podText, "\n", "\n    "),
 	} {
-		if !Begins([]byte(text)) {
+		if !Recognizes([]byte(text)) {
 			t.Errorf("%s: not recognized", name)
 		}
-		if diff := cmp.Diff([]corev1.Pod{want}, Parse(text, time.Time{}).Pods); diff != "" {
+		if diff := cmp.Diff([]corev1.Pod{want}, parse(text, time.Time{}).Pods); diff != "" {
 			t.Errorf("%s: %s", name, diff)
 		}
 	}
 }
 
 func TestEvents(t *testing.T) {
-	r := Parse(podText, time.Time{})
+	r := parse(podText, time.Time{})
 	if !r.Now.Equal(at(5, 0).Time) || len(r.Events) != 3 {
 		t.Fatalf("now %v, events %v", r.Now, r.Events)
 	}
@@ -194,20 +200,20 @@ func TestEvents(t *testing.T) {
 // Without a time of printing, events get no invented times.
 func TestTimeIsNotGuessed(t *testing.T) {
 	text := strings.Replace(podText, "Normal   Scheduled", "Normal   Other    ", 1)
-	if r := Parse(text, time.Time{}); !r.Now.IsZero() || !r.Events[2].LastTimestamp.IsZero() {
+	if r := parse(text, time.Time{}); !r.Now.IsZero() || !r.Events[2].LastTimestamp.IsZero() {
 		t.Errorf("now %v, event %v", r.Now, r.Events[2])
 	}
-	if r := Parse(text, at(30, 0).Time); r.Events[2].LastTimestamp != at(29, 55) {
+	if r := parse(text, at(30, 0).Time); r.Events[2].LastTimestamp != at(29, 55) {
 		t.Errorf("event %v", r.Events[2])
 	}
 	silent := strings.Replace(nodeText, "Ready   True", "Ready   Unknown", 1)
-	if r := Parse(silent, time.Time{}); !r.Now.IsZero() {
+	if r := parse(silent, time.Time{}); !r.Now.IsZero() {
 		t.Errorf("the lease of a node that stopped renewing it gives %v", r.Now)
 	}
 }
 
 func TestNode(t *testing.T) {
-	r := Parse(nodeText+"\n\n"+podText+"\n\nName: web\nNamespace: shop\nSelector: app=web\n", time.Time{})
+	r := parse(nodeText+"\n\n"+podText+"\n\nName: web\nNamespace: shop\nSelector: app=web\n", time.Time{})
 	if len(r.Nodes) != 1 || len(r.Pods) != 1 || r.Other != 1 || !r.Now.Equal(at(6, 0).Time) {
 		t.Fatalf("%+v", r)
 	}
@@ -225,23 +231,24 @@ func TestNode(t *testing.T) {
 func TestPendingAndTerminating(t *testing.T) {
 	const pending = "Name: p\nNamespace: n\nNode: <none>\nStatus: Pending\nContainers:\n  c:\n    Image: i\nConditions:\n  Type Status\n  PodScheduled False\nEvents:\n" +
 		"  Warning  FailedScheduling  9m  default-scheduler  old\n  Warning  FailedScheduling  1m  default-scheduler  0/3 nodes are available\n"
-	if c := Parse(pending, time.Time{}).Pods[0].Status.Conditions[0]; c.Reason != "Unschedulable" || c.Message != "0/3 nodes are available" {
+	if c := parse(pending, time.Time{}).Pods[0].Status.Conditions[0]; c.Reason != "Unschedulable" || c.Message != "0/3 nodes are available" {
 		t.Errorf("%v", c)
 	}
-	pod := Parse(strings.Replace(podText, "Status:           Running", "Status: Terminating (lasts 30s)", 1), time.Time{}).Pods[0]
+	pod := parse(strings.Replace(podText, "Status:           Running", "Status: Terminating (lasts 30s)", 1), time.Time{}).Pods[0]
 	if pod.Status.Phase != "Running" || !pod.DeletionTimestamp.Equal(ptr.To(at(4, 30))) {
 		t.Errorf("%s, deleted %v", pod.Status.Phase, pod.DeletionTimestamp)
 	}
 }
 
-func TestBrokenObjectIsLeftOut(t *testing.T) {
-	for _, text := range []string{
-		strings.Replace(podText, "128Mi", "<redacted>", 1), strings.Replace(podText, "128Mi", "1e999999999", 1),
-		strings.Replace(podText, "Tue, 10 Nov 2026 13:04:00 +0100", "xxx", 1), podText[:strings.Index(podText, "Init Containers")],
-	} {
-		if r := Parse(text+nodeText, time.Time{}); len(r.Pods) != 0 || len(r.Broken) != 1 || len(r.Nodes) != 1 {
-			t.Errorf("%d pods, %d nodes, broken %v", len(r.Pods), len(r.Nodes), r.Broken)
+func TestValueThatCannotBeParsedIsUnseenAndNamed(t *testing.T) {
+	for _, value := range []string{"<redacted>", "1e999999999"} {
+		r := parse(strings.Replace(podText, "128Mi", value, 1), time.Time{})
+		if len(r.Pods) != 1 || !fragment.Unseen(&r.Pods[0].ObjectMeta, fragment.Limits("app")) || len(r.Dropped) != 1 || !strings.Contains(r.Dropped[0], value) {
+			t.Errorf("%s: pods %v, dropped %q", value, r.Pods, r.Dropped)
 		}
+	}
+	if r := parse(podText+strings.Replace(nodeText, "3920m", "x", 1), time.Time{}); len(r.Pods) != 1 || len(r.Nodes) != 0 || len(r.Broken) != 1 {
+		t.Errorf("%d pods, %d nodes, broken %v", len(r.Pods), len(r.Nodes), r.Broken)
 	}
 }
 
@@ -249,7 +256,7 @@ func FuzzParse(f *testing.F) {
 	f.Add(podText)
 	f.Add(nodeText)
 	f.Fuzz(func(t *testing.T, text string) {
-		r := Parse(text, time.Time{})
+		r := parse(text, time.Time{})
 		for _, pod := range r.Pods {
 			if len(pod.Spec.Containers) == 0 {
 				t.Errorf("pod %q has no container", pod.Name)

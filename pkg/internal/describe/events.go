@@ -1,7 +1,6 @@
 package describe
 
 import (
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -9,6 +8,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/fragment"
 )
 
 // event has ages in place of times.
@@ -18,47 +19,72 @@ type event struct {
 	aged        bool
 }
 
+const eventAge = `([0-9][0-9smhdy]*|<\w+>)(?: \(x([0-9]{1,9}) over (\S+)\))?`
+
 var (
-	eventRow  = regexp.MustCompile(`^\s+(Normal|Warning)\s+(\S+)\s+(\S+)(?: \(x([0-9]{1,9}) over (\S+)\))?(.*)$`)
-	fieldPath = regexp.MustCompile(`^(spec\.\w+\{[^}]+\}): `)
-	columnGap = regexp.MustCompile(`\t+| {2,}`)
+	// describedRow is an event of kubectl describe, and listedRow one of kubectl get events or kubectl events.
+	describedRow = regexp.MustCompile(`^\s*(Normal|Warning)\s+(\S+)\s+` + eventAge + `(\s.*)?$`)
+	listedRow    = regexp.MustCompile(`^\s*(?:([a-z0-9-]+)\s+)??` + eventAge + `\s+(Normal|Warning)\s+(\S+)\s+([A-Za-z]+)/(\S+)\s*(.*)$`)
+	eventHeader  = regexp.MustCompile(`^\s*(?:Type\s+Reason\s+Age\s|----\s+------\s+----\s+----\s|(?:NAMESPACE\s+)?LAST SEEN\s+TYPE\s)`)
+	fieldPath    = regexp.MustCompile(`^(spec\.\w+\{[^}]+\}): `)
+	columnGap    = regexp.MustCompile(`\t+| {2,}`)
+	// eventSource separates the source from the message where the columns have collapsed.
+	eventSource = regexp.MustCompile(`^((?:kubelet|karpenter|cluster-autoscaler|[a-z-]+-(?:scheduler|controller|monitor))(?:, \S+)?) (.*)$`)
 )
+
+func isEventRow(text string) bool {
+	hasType := strings.Contains(text, "Normal") || strings.Contains(text, "Warning")
+	return hasType && (describedRow.MatchString(text) || listedRow.MatchString(text))
+}
 
 func (o *object) readEvents() {
 	const maxMessageBytes = 4 << 10
 	for _, line := range o.top.get("Events").lines {
-		m := eventRow.FindStringSubmatch(line)
-		if m == nil {
-			if last := len(o.events) - 1; last >= 0 && len(o.events[last].Message) < maxMessageBytes {
-				o.events[last].Message += "\n" + line
-			}
-			continue
+		last := len(o.events) - 1
+		if m := describedRow.FindStringSubmatch(line); m != nil {
+			e := o.event(m[1], m[2], m[3:6])
+			source, message := splitSource(strings.TrimSpace(m[6]))
+			e.Source.Component, e.Source.Host, _ = strings.Cut(source, ", ")
+			e.Message = message
+			o.events = append(o.events, e)
+		} else if m := listedRow.FindStringSubmatch(line); m != nil {
+			e := o.event(m[5], m[6], m[2:5])
+			e.InvolvedObject = corev1.ObjectReference{Kind: strings.ToUpper(m[7][:1]) + m[7][1:], Namespace: m[1], Name: m[8]}
+			e.Message = m[9]
+			o.events = append(o.events, e)
+		} else if last >= 0 && len(o.events[last].Message) < maxMessageBytes && !eventHeader.MatchString(line) {
+			o.events[last].Message += "\n" + line
 		}
-		e := event{Event: corev1.Event{Type: m[1], Reason: m[2], Count: max(1, o.number(m[4]))}}
-		e.last, e.aged = parseAge(m[3])
-		e.first, _ = parseAge(m[5])
-		e.first = max(e.first, e.last)
-		columns := append(columnGap.Split(strings.TrimSpace(m[6]), 2), "")
-		if columns[1] == "" && strings.Contains(strings.Replace(columns[0], ", ", "", 1), " ") { // a message without a source
-			columns[0], columns[1] = "", columns[0]
-		}
-		e.Source.Component, e.Source.Host, _ = strings.Cut(columns[0], ", ")
-		e.Message = columns[1]
-		o.events = append(o.events, e)
 	}
+}
+
+// event takes the three groups of eventAge.
+func (o *object) event(kind, reason string, age []string) event {
+	e := event{Event: corev1.Event{Type: kind, Reason: reason, Count: max(1, o.number(age[1]))}}
+	e.last, e.aged = parseAge(age[0])
+	e.first, _ = parseAge(age[2])
+	e.first = max(e.first, e.last)
+	return e
+}
+
+func splitSource(text string) (source, message string) {
+	if m := eventSource.FindStringSubmatch(text); m != nil {
+		return m[1], strings.TrimSpace(m[2])
+	}
+	if columns := columnGap.Split(text, 2); len(columns) == 2 {
+		return columns[0], columns[1]
+	}
+	if strings.Contains(strings.Replace(text, ", ", "", 1), " ") {
+		return "", text
+	}
+	return text, ""
 }
 
 // eventsAt returns the events, with times unless now is zero.
 func (o *object) eventsAt(now time.Time) []corev1.Event {
 	var out []corev1.Event
-	namespace, name := o.top.value("Namespace"), o.top.value("Name")
-	for i, e := range o.events {
-		e.TypeMeta = metav1.TypeMeta{APIVersion: "v1", Kind: "Event"}
-		e.Namespace = namespace
-		e.InvolvedObject = corev1.ObjectReference{Kind: "Node", Namespace: namespace, Name: name}
-		e.Name = fmt.Sprintf("%s.%d", e.InvolvedObject.Name, i+1)
-		if o.pod != nil {
-			e.InvolvedObject.Kind = "Pod"
+	for _, e := range o.events {
+		if o.pod != nil && e.InvolvedObject.Name == "" {
 			e.InvolvedObject.FieldPath, e.Message = containerOf(o.pod, &e.Event)
 		}
 		if e.aged && !now.IsZero() {
@@ -84,6 +110,9 @@ func containerOf(pod *corev1.Pod, e *corev1.Event) (path, message string) {
 	}
 	named := namedContainer.FindStringSubmatch(e.Message)
 	only := len(pod.Spec.InitContainers)+len(pod.Spec.Containers) == 1
+	if only && named != nil && fragment.Unseen(&pod.ObjectMeta, fragment.OtherContainers) {
+		only = len(pod.Spec.Containers) == 1 && fragment.IsUnknown(pod.Spec.Containers[0].Name)
+	}
 	for i, containers := range [][]corev1.Container{pod.Spec.Containers, pod.Spec.InitContainers} {
 		for _, c := range containers {
 			if only || (named != nil && named[1] == c.Name) {

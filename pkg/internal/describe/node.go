@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
 const date = `(\w{3}, [0-9]{2} \w{3} [0-9]{4} [0-9:]{8} [+-][0-9]{4})`
@@ -15,8 +14,8 @@ var nodeCondition = regexp.MustCompile(`^(\S+)\s+(True|False|Unknown)\s+` + date
 func (o *object) readNode() *corev1.Node {
 	top, info := o.top, o.top.below("System Info")
 	node := &corev1.Node{
-		TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Node"}, ObjectMeta: o.meta(),
-		Spec: corev1.NodeSpec{Unschedulable: top.value("Unschedulable") == "true", ProviderID: top.value("ProviderID"), PodCIDR: top.value("PodCIDR")},
+		ObjectMeta: o.meta(),
+		Spec:       corev1.NodeSpec{Unschedulable: top.value("Unschedulable") == "true", ProviderID: top.value("ProviderID"), PodCIDR: top.value("PodCIDR")},
 		Status: corev1.NodeStatus{
 			Capacity: o.resources(top.below("Capacity")), Allocatable: o.resources(top.below("Allocatable")),
 			NodeInfo: corev1.NodeSystemInfo{
@@ -44,11 +43,8 @@ func (o *object) readNode() *corev1.Node {
 				LastHeartbeatTime: o.time(m[3]), LastTransitionTime: o.time(m[4]), Reason: m[5], Message: m[6],
 			})
 		case !strings.HasPrefix(row, "Type") && !strings.HasPrefix(row, "----"):
-			o.fail("the condition", row)
+			o.drop("the condition", row)
 		}
-	}
-	if len(node.Status.Conditions) == 0 || !top.has("Capacity") {
-		o.missing("Conditions or Capacity")
 	}
 	return node
 }

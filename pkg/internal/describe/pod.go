@@ -19,10 +19,10 @@ var ownerVersions = map[string]string{
 
 var terminating = regexp.MustCompile(`^Terminating \((?:lasts (\S+)\))?`)
 
-func (o *object) readPod() *corev1.Pod {
+func (o *object) readPod() {
 	top := o.top
 	pod := &corev1.Pod{
-		TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Pod"}, ObjectMeta: o.meta(),
+		ObjectMeta: o.meta(),
 		Spec: corev1.PodSpec{
 			PriorityClassName: top.value("Priority Class Name"), ServiceAccountName: top.value("Service Account"),
 			NodeSelector: pairs(top.list("Node-Selectors"), label), Tolerations: tolerations(top.list("Tolerations")), Volumes: o.volumes(top.below("Volumes")),
@@ -32,6 +32,7 @@ func (o *object) readPod() *corev1.Pod {
 			QOSClass: corev1.PodQOSClass(top.value("QoS Class")), NominatedNodeName: top.value("NominatedNodeName"),
 		},
 	}
+	o.pod = pod
 	pod.Spec.NodeName, pod.Status.HostIP, _ = strings.Cut(top.value("Node"), "/")
 	if start := o.time(top.value("Start Time")); !start.IsZero() {
 		pod.Status.StartTime = &start
@@ -48,13 +49,13 @@ func (o *object) readPod() *corev1.Pod {
 	if own := top.below("Resources"); len(own) > 0 {
 		pod.Spec.Resources = ptr.To(o.requirements(own))
 	}
-	pod.Spec.InitContainers, pod.Status.InitContainerStatuses = o.containers(top.below("Init Containers"))
-	pod.Spec.Containers, pod.Status.ContainerStatuses = o.containers(top.below("Containers"))
-	if len(pod.Spec.Containers) == 0 {
-		o.missing("Containers")
+	pod.Spec.InitContainers, pod.Status.InitContainerStatuses = o.containers("Init Containers")
+	pod.Spec.Containers, pod.Status.ContainerStatuses = o.containers("Containers")
+	if pod.Status.Reason != "" && pod.Status.Phase == "" {
+		pod.Status.Phase = corev1.PodFailed
 	}
 	for _, row := range top.list("Conditions") {
-		if f := strings.Fields(row); len(f) == 2 && f[0] != "Type" {
+		if f := strings.Fields(row); len(f) == 2 && (f[1] == "True" || f[1] == "False") {
 			pod.Status.Conditions = append(pod.Status.Conditions, corev1.PodCondition{Type: corev1.PodConditionType(f[0]), Status: corev1.ConditionStatus(f[1])})
 		}
 	}
@@ -66,7 +67,7 @@ func (o *object) readPod() *corev1.Pod {
 		}
 		pod.DeletionGracePeriodSeconds = ptr.To(int64(o.number(strings.TrimSuffix(top.value("Termination Grace Period"), "s"))))
 	}
-	return pod
+	o.markPod()
 }
 
 // finishPod fills in what follows from other parts of the text.

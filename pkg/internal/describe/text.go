@@ -106,7 +106,7 @@ func (o *object) time(text string) metav1.Time {
 	}
 	t, err := time.Parse(time.RFC1123Z, text)
 	if err != nil {
-		o.fail("the time", text)
+		o.drop("the time", text)
 	}
 	if t.Year() <= 1 {
 		return metav1.Time{}
@@ -131,14 +131,20 @@ func (o *object) number(text string) int32 {
 // plainQuantity has no long exponent, with which parsing would not end.
 var plainQuantity = regexp.MustCompile(`^[+-]?[0-9.]{1,40}(?:[a-zA-Z]{0,2}|[eE][+-]?[0-9]{1,2})$`)
 
-func (o *object) quantity(text string) resource.Quantity {
-	if plainQuantity.MatchString(text) {
-		if q, err := resource.ParseQuantity(text); err == nil {
-			return q
-		}
+func parseQuantity(text string) (resource.Quantity, bool) {
+	if !plainQuantity.MatchString(text) {
+		return resource.Quantity{}, false
 	}
-	o.fail("the quantity", text)
-	return resource.Quantity{}
+	q, err := resource.ParseQuantity(text)
+	return q, err == nil
+}
+
+func (o *object) quantity(text string) resource.Quantity {
+	q, valid := parseQuantity(text)
+	if !valid {
+		o.fail("the quantity", text)
+	}
+	return q
 }
 
 func (o *object) resources(s section) corev1.ResourceList {

@@ -49,7 +49,7 @@ var patterns = []struct {
 	// Command lines that a shell traces, and lines of configuration files that an error quotes.
 	{[]string{"curl "}, lazyregexp.New(`(\bcurl (?:[^\n]*? )?(?:-u|--user) ['"]?)[^\s:'"]*:[^\s'"]+`), "${1}" + Masked},
 	{[]string{"mysql", "mariadb"}, lazyregexp.New(`(\b(?:mysql|mariadb)[\w-]* (?:[^\n]*? )?-p['"]?)[^\s'"]+`), "${1}" + Masked},
-	{[]string{"-cli ", "sshpass ", " login ", "mongo", "sqlcmd "}, lazyregexp.New(`(\b(?:(?:redis|valkey|keydb)-cli (?:[^\n]*? )?-a|(?:sshpass|(?:docker|podman|oc|az|registry) login|mongo\w*) (?:[^\n]*? )?-p|sqlcmd (?:[^\n]*? )?-P) +)` + argument), "${1}" + Masked},
+	{[]string{"-cli ", "sshpass ", " login ", "mongo", "sqlcmd "}, lazyregexp.New(`(\b(?:(?:redis|valkey|keydb)-cli (?:[^\n]*? )??-a|(?:sshpass|(?:docker|podman|oc|az|registry) login|mongo\w*) (?:[^\n]*? )??-p|sqlcmd (?:[^\n]*? )?-P) +)` + argument), "${1}" + Masked},
 	{[]string{"PASSWORD ", "assword ", " BY ", " by '"}, lazyregexp.New(`((?i:\bpassword|\bidentified (?:with \w+ )?by) +\\*')(?:[^'\n]|'')+?(\\*'(?:[^']|$))`), "${1}" + Masked + "${2}"},
 	{[]string{"requirepass ", "masterauth "}, lazyregexp.New(`(\b(?:requirepass|masterauth) \\?['"]?)[^\s'"\\]+`), "${1}" + Masked},
 	{[]string{"assword>"}, lazyregexp.New(`(<\w*[Pp]assword>)[^<\n]+(</)`), "${1}" + Masked + "${2}"},

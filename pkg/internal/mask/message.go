@@ -101,7 +101,11 @@ func isRandomWord(word string, inName bool) bool {
 
 // shape counts the characters of a word and its pieces. A piece is a number, or letters up to the next capital after a small letter:
 // Failed, Create, Pod and Sandbox.
-type shape struct{ lower, upper, digits, pieces int }
+type shape struct {
+	lower, upper, digits, pieces int
+	// inWords are the letters that can be pronounced: a capital and two or more small letters with a vowel.
+	inWords int
+}
 
 func shapeOf(word string) (s shape) {
 	for i := range len(word) {
@@ -111,26 +115,35 @@ func shapeOf(word string) (s shape) {
 			s.lower++
 		case isUpper(c):
 			s.upper++
+			rest := word[i+1:]
+			small := rest[:len(rest)-len(strings.TrimLeft(rest, smallLetters))]
+			if len(small) >= 2 && strings.ContainsAny(small, "aeiouy") {
+				s.inWords += 1 + len(small)
+			}
 		default:
 			s.digits++
 		}
-		if i == 0 || isDigit(c) != isDigit(word[i-1]) || (isUpper(c) && isLower(word[i-1])) {
+		beginsPiece := i == 0 || isDigit(c) != isDigit(word[i-1])
+		if beginsPiece || (isUpper(c) && isLower(word[i-1])) {
 			s.pieces++
 		}
 	}
 	return s
 }
 
+const smallLetters = "abcdefghijklmnopqrstuvwxyz"
+
 func (s *shape) add(other shape) {
 	s.lower, s.upper, s.digits, s.pieces = s.lower+other.lower, s.upper+other.upper, s.digits+other.digits, s.pieces+other.pieces
+	s.inWords += other.inWords
 }
 
 func (s shape) length() int { return s.lower + s.upper + s.digits }
 
-// isRandom goes by the mean length of a piece, which is 2.2 in random text and above 4 in most identifiers, and by the share of
-// capitals and digits, which is more than half in random text. An identifier with an acronym or a number has one of these signs, not both.
+// isRandom goes by the mean length of a piece, which is 2.2 in random text and above 4 in most identifiers. An identifier with
+// acronyms and numbers, such as EC2NodeClassNotReady, has short pieces too, but consists mostly of words.
 func (s shape) isRandom() bool {
 	shortPieces := s.length() < 4*s.pieces
-	fewSmallLetters := 100*s.lower <= 67*s.length()
-	return s.length() >= minRandomLength && shortPieces && fewSmallLetters
+	mostlyWords := 5*s.inWords >= 3*s.length()
+	return s.length() >= minRandomLength && shortPieces && !mostlyWords
 }

@@ -116,7 +116,7 @@ func isOrdinaryWord(word string, afterProse bool) bool {
 	}
 	word = strings.ToLower(word)
 	participle := strings.HasSuffix(word, "ed") || strings.HasSuffix(word, "ing")
-	onlyLetters := strings.Trim(word, "abcdefghijklmnopqrstuvwxyz") == ""
+	onlyLetters := strings.Trim(word, smallLetters) == ""
 	return word == "" || slices.Contains(predicates, word) || (participle && onlyLetters)
 }
 

@@ -1,0 +1,111 @@
+package fragment
+
+import (
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
+)
+
+// podOfEvents is a pod of which only events are known.
+func podOfEvents(meta metav1.ObjectMeta, events []corev1.Event) corev1.Pod {
+	pod := corev1.Pod{ObjectMeta: meta, Spec: corev1.PodSpec{NodeName: Unknown}}
+	MarkUnseen(&pod.ObjectMeta, Owner, OtherContainers, Scheduling)
+	CompleteStatus(&pod, events)
+	return pod
+}
+
+var (
+	rejections     = []string{"TopologyAffinityError", "SMTAlignmentError", "UnexpectedAdmissionError", "NodeAffinity"}
+	sandboxErrors  = []string{"FailedCreatePodSandBox", "FailedMount", "FailedAttachVolume"}
+	eventContainer = lazyregexp.New(`(?:failed container|^Container|^Created container:?|^Started container:?|^Stopping container|\{) ?([a-z0-9][a-z0-9-]*)(?: in pod | failed | was using |\}|$)`)
+)
+
+// CompleteStatus gives a pod without any status the one that its last decisive event implies. The kubelet and the scheduler write the
+// same reason and message to both.
+func CompleteStatus(pod *corev1.Pod, events []corev1.Event) {
+	if len(pod.Spec.Containers) == 0 {
+		AddUnseenContainer(pod, containerOfEvents(events))
+	}
+	if pod.Status.Phase != "" || len(pod.Status.ContainerStatuses)+len(pod.Status.InitContainerStatuses) > 0 {
+		return
+	}
+	for _, e := range slices.Backward(events) {
+		if implyStatus(pod, e) {
+			return
+		}
+	}
+}
+
+func implyStatus(pod *corev1.Pod, e corev1.Event) bool {
+	status := &pod.Status
+	waiting := func(reason string) {
+		if len(pod.Spec.Containers) == 1 {
+			name := pod.Spec.Containers[0].Name
+			status.ContainerStatuses = []corev1.ContainerStatus{{Name: name, State: corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: reason}}}}
+			MarkUnseen(&pod.ObjectMeta, Restarts(name))
+		}
+	}
+	switch {
+	case e.Reason == "Evicted" && e.Message != "Evicted pod" && !strings.HasPrefix(e.Message, "Evicted pod:"): // the latter are Karpenter's
+		status.Phase, status.Reason, status.Message = corev1.PodFailed, e.Reason, e.Message
+	case slices.Contains(rejections, e.Reason), strings.HasPrefix(e.Reason, "OutOf"):
+		status.Phase, status.Reason, status.Message = corev1.PodFailed, e.Reason, "Pod was rejected: "+e.Message
+	case e.Reason == "FailedScheduling":
+		status.Phase, pod.Spec.NodeName = corev1.PodPending, ""
+		status.Conditions = []corev1.PodCondition{{Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Reason: corev1.PodReasonUnschedulable, Message: e.Message}}
+	case slices.Contains(sandboxErrors, e.Reason):
+		status.Phase = corev1.PodPending
+		waiting("ContainerCreating")
+	case e.Reason == "BackOff" && strings.HasPrefix(e.Message, "Back-off restarting"):
+		waiting("CrashLoopBackOff")
+	default:
+		return e.Reason == "Scheduled" || e.Reason == "Started" // earlier errors are over
+	}
+	return true
+}
+
+// containerOfEvents is the one container that the events name, or "".
+func containerOfEvents(events []corev1.Event) string {
+	name := ""
+	for _, e := range events {
+		m := eventContainer().FindStringSubmatch(e.InvolvedObject.FieldPath + e.Message)
+		if m == nil {
+			continue
+		}
+		if name != "" && name != m[1] {
+			return ""
+		}
+		name = m[1]
+	}
+	return name
+}
+
+// AddUnseenContainer adds a container of which at most the name is known. A pod always has one.
+func AddUnseenContainer(pod *corev1.Pod, name string) {
+	if name == "" {
+		name = Unknown
+	}
+	pod.Spec.Containers = append(pod.Spec.Containers, corev1.Container{Name: name})
+	MarkUnseen(&pod.ObjectMeta, Limits(name), Requests(name), Settings(name))
+}
+
+// CompleteEnd decides about a termination that the input cut off, and reports whether it is usable. Without its reason, exit code 137
+// would read as a kill that was not for memory. Without its exit code, only OOMKilled means anything.
+func CompleteEnd(pod *corev1.Pod, container string, end *corev1.ContainerStateTerminated, hasExitCode bool) bool {
+	const sigkill = 137
+	switch {
+	case end.Reason == "" && (!hasExitCode || end.ExitCode == sigkill):
+		return false
+	case hasExitCode:
+		return true
+	case end.Reason == "OOMKilled":
+		end.ExitCode = sigkill // so that rules take it for a kill; reports leave it out
+		MarkUnseen(&pod.ObjectMeta, ExitCode(container))
+		return true
+	}
+	return end.Reason == "Completed"
+}

@@ -1,0 +1,117 @@
+package fragment
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
+)
+
+// Set collects the objects of one input. Two fragments are never merged into one container: the limit that someone quotes beside
+// a kill may be the one that they tried next.
+type Set struct {
+	Pods   []corev1.Pod
+	Nodes  []corev1.Node
+	Events []corev1.Event
+	// Dropped names what was recognized and could not be used.
+	Dropped []string
+
+	podNames, nodeNames Names
+}
+
+// Drop notes a recognized part that is not used.
+func (s *Set) Drop(format string, args ...any) {
+	s.Dropped = append(s.Dropped, fmt.Sprintf(format, args...))
+}
+
+// AddPod gives a pod and its events the names that they lack.
+func (s *Set) AddPod(pod corev1.Pod, events []corev1.Event) {
+	pod.TypeMeta = metav1.TypeMeta{APIVersion: "v1", Kind: "Pod"}
+	for _, e := range events {
+		if m := assigned().FindStringSubmatch(e.Message); m != nil && cmp.Or(pod.Name, m[2]) == m[2] {
+			pod.Namespace, pod.Name = cmp.Or(pod.Namespace, m[1]), m[2]
+			if IsUnknown(pod.Spec.NodeName) {
+				pod.Spec.NodeName = m[3]
+			}
+		}
+	}
+	pod.Name, pod.Namespace = s.podNames.Or(pod.Name), cmp.Or(pod.Namespace, Unknown)
+	s.Pods = append(s.Pods, pod)
+	s.addEvents(corev1.ObjectReference{Kind: "Pod", Namespace: pod.Namespace, Name: pod.Name}, events)
+}
+
+var assigned = lazyregexp.New(`^Successfully assigned ([a-z0-9][a-z0-9-]*)/([a-z0-9][a-z0-9.-]*) to ([a-z0-9][a-z0-9.-]*)$`)
+
+// AddNode gives a node and its events the name that they lack.
+func (s *Set) AddNode(node corev1.Node, events []corev1.Event) {
+	node.TypeMeta, node.Name = metav1.TypeMeta{APIVersion: "v1", Kind: "Node"}, s.nodeNames.Or(node.Name)
+	s.Nodes = append(s.Nodes, node)
+	s.addEvents(corev1.ObjectReference{Kind: "Node", Name: node.Name}, events)
+}
+
+func (s *Set) addEvents(about corev1.ObjectReference, events []corev1.Event) {
+	for i, e := range events {
+		about.FieldPath = e.InvolvedObject.FieldPath
+		e.TypeMeta, e.InvolvedObject = metav1.TypeMeta{APIVersion: "v1", Kind: "Event"}, about
+		e.Namespace, e.Name = about.Namespace, fmt.Sprintf("%s.%d", about.Name, i+1)
+		s.Events = append(s.Events, e)
+	}
+}
+
+// AddEvents adds events that came without their object, oldest first. Those that name none are taken to be about one object.
+func (s *Set) AddEvents(events []corev1.Event) {
+	var order []corev1.ObjectReference
+	groups := map[corev1.ObjectReference][]corev1.Event{}
+	for _, e := range events {
+		about := corev1.ObjectReference{Kind: cmp.Or(e.InvolvedObject.Kind, kindOfEvents(events)), Namespace: e.InvolvedObject.Namespace, Name: e.InvolvedObject.Name}
+		if groups[about] == nil {
+			order = append(order, about)
+		}
+		groups[about] = append(groups[about], e)
+	}
+	for _, about := range order {
+		switch meta := (metav1.ObjectMeta{Namespace: about.Namespace, Name: about.Name}); {
+		case s.addToKnown(about, groups[about]):
+		case about.Kind == "Node":
+			s.AddNode(corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: about.Name}}, groups[about])
+		case about.Kind == "Pod":
+			s.AddPod(podOfEvents(meta, groups[about]), groups[about])
+		default:
+			s.Drop("the events of %.40s %.100s: neither a pod nor a node", about.Kind, about.Name)
+		}
+	}
+}
+
+// addToKnown adds events to a pod or node that the input has under their name.
+func (s *Set) addToKnown(about corev1.ObjectReference, events []corev1.Event) bool {
+	if about.Kind == "Node" && slices.ContainsFunc(s.Nodes, func(n corev1.Node) bool { return n.Name == about.Name }) {
+		s.addEvents(about, events)
+		return true
+	}
+	i := slices.IndexFunc(s.Pods, func(p corev1.Pod) bool {
+		return p.Name == about.Name && cmp.Or(about.Namespace, p.Namespace) == p.Namespace
+	})
+	if about.Kind != "Pod" || i < 0 {
+		return false
+	}
+	about.Namespace = s.Pods[i].Namespace
+	s.addEvents(about, events)
+	return true
+}
+
+var nodeReasons = []string{"SystemOOM", "OOMKilling", "EvictionThresholdMet", "DisruptionBlocked", "Unconsolidatable", "RegisteredNode", "FreeDiskSpaceFailed", "ImageGCFailed"}
+
+func kindOfEvents(events []corev1.Event) string {
+	for _, e := range events {
+		ofPodsToo := e.Reason == "NodeNotReady"
+		if slices.Contains(nodeReasons, e.Reason) || (strings.HasPrefix(e.Reason, "Node") && !ofPodsToo) {
+			return "Node"
+		}
+	}
+	return "Pod"
+}
