@@ -29,6 +29,14 @@ func warnUnreadable(w io.Writer, s *snapshot.Snapshot) {
 
 // noteRead prints what was read from another tool's dump, what was skipped, and which time is used as now.
 func noteRead(w io.Writer, s *snapshot.Snapshot, read dump.Summary, at time.Time) {
+	defer func() {
+		for _, note := range read.Notes {
+			tell(w, hinted+note)
+		}
+		for _, warning := range read.Warnings {
+			tell(w, "warning: "+warning)
+		}
+	}()
 	if read.Layout == "" {
 		return
 	}
@@ -58,9 +66,6 @@ func noteRead(w io.Writer, s *snapshot.Snapshot, read dump.Summary, at time.Time
 		lines = append(lines, hinted+"evaluating at "+s.Manifest().CapturedAt.Format(time.RFC3339)+", from "+read.TimeFrom)
 	default:
 		lines = append(lines, hinted+"the input does not record when it was taken, so ages may be too short; set the time with --at")
-	}
-	for _, warning := range read.Warnings {
-		lines = append(lines, "warning: "+warning)
 	}
 	for _, line := range lines {
 		tell(w, line)

@@ -43,6 +43,7 @@ var savedKinds = map[string]savedKind{
 	"PodDisruptionBudget":     {"poddisruptionbudgets", "policy/v1", decoderOf[policyv1.PodDisruptionBudget]},
 	"Job":                     {"jobs", "batch/v1", nil},
 	"CronJob":                 {"cronjobs", "batch/v1", nil},
+	otherWorkloads:            {"podtemplates", "v1", nil},
 	"LimitRange":              {"limitranges", "v1", nil},
 	"ResourceQuota":           {"resourcequotas", "v1", nil},
 	"HorizontalPodAutoscaler": {"horizontalpodautoscalers", "autoscaling/v2", nil},
@@ -122,6 +123,8 @@ func (b *Builder) AddObjects(r io.Reader, source, kind string) (Added, error) {
 		switch {
 		case item.Kind == "":
 			return unknown.add(source, item, item.Err)
+		case !keeps(item.Type) && isOtherWorkload(item):
+			item.Kind = otherWorkloads
 		case !keeps(item.Type):
 			added.Other[printable(cut(item.Kind, 63))]++
 			return nil

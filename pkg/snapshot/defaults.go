@@ -6,6 +6,8 @@ import (
 	"sync"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/fragment"
 )
 
 // An API server fills in what objects leave out. Those of old Kubernetes did not do that for all that rules go by.
@@ -32,6 +34,9 @@ func withRequests(read func() ([]corev1.Pod, error)) func() ([]corev1.Pod, error
 				continue
 			}
 			spec := &pods[i].Spec
+			if slices.ContainsFunc(spec.Containers, func(c corev1.Container) bool { return fragment.Unseen(&pods[i].ObjectMeta, fragment.Requests(c.Name)) }) {
+				continue
+			}
 			spec.InitContainers, spec.Containers = requestLimits(spec.InitContainers), requestLimits(spec.Containers)
 		}
 		return pods, err

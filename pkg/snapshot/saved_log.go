@@ -1,6 +1,10 @@
 package snapshot
 
-import "regexp"
+import (
+	"regexp"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/fragment"
+)
 
 // kubeletLine is a line of a kubelet's log, or of a program that has the kubelet within it: with the host's name before it, as the journal
 // gives it, or by the head that the kubelet itself writes.
@@ -12,29 +16,44 @@ var nodeAttribute = regexp.MustCompile(`\bnode="([a-z0-9.-]{1,253})"`)
 // kernelLine is a line of a kernel's log, recognized by its timestamp, its sender, or the text of an OOM kill.
 var kernelLine = regexp.MustCompile(`(?m)^(?:<[0-9]{1,3}>)?\[ *[0-9]{1,9}\.[0-9]{6}\] |^[^\n]{0,80} ([A-Za-z0-9.-]{1,253}) kernel: |invoked oom-killer: |oom-kill:constraint=| killed as a result of limit of |Memory cgroup (?:out of memory|stats for)|Out of memory: Kill|Killed process [0-9]+ \(`)
 
-// readLog makes a bundle of a kubelet's or a kernel's log alone, or of both in one journal; nil for another text.
-func readLog(data []byte) (*Snapshot, error) {
-	const sniffBytes = 64 << 10 // the start of a log identifies it
-	start := data[:min(sniffBytes, len(data))]
+// logSniffBytes identify a kubelet's log.
+const logSniffBytes = 64 << 10
+
+// IsLog reports whether a text has lines of a kubelet's or a kernel's log.
+func IsLog(text []byte) bool {
+	return kubeletLine.Match(text[:min(logSniffBytes, len(text))]) || kernelLine.Match(text)
+}
+
+// AddLog adds a kubelet's or a kernel's log, or a journal with both, to the node that it names, or else to the given one. It returns
+// that node, or "" if the text is no such log.
+func (b *Builder) AddLog(data []byte, node string) (string, error) {
+	start := data[:min(logSniffBytes, len(data))]
 	byKubelet, byKernel := kubeletLine.FindSubmatch(start), kernelLine.FindSubmatch(data)
 	if byKubelet == nil && byKernel == nil {
-		return nil, nil
+		return "", nil
 	}
-	node := UnnamedNode
 	for _, host := range [][][]byte{byKubelet, byKernel, nodeAttribute.FindSubmatch(start)} {
 		if host != nil && isElement(string(host[1])) {
 			node = string(host[1])
 			break
 		}
 	}
-	b := NewBuilder()
 	for file, found := range map[string][][]byte{"kubelet.log": byKubelet, "kernel.log": byKernel} {
 		if found == nil {
 			continue
 		}
 		if err := b.Add("nodes/"+node+"/"+file, data); err != nil {
-			return nil, err
+			return "", err
 		}
+	}
+	return node, nil
+}
+
+// readLog makes a bundle of a log alone. It returns nil for another text.
+func readLog(data []byte) (*Snapshot, error) {
+	b := NewBuilder()
+	if node, err := b.AddLog(data, fragment.Unknown); node == "" {
+		return nil, err
 	}
 	for _, path := range []string{"cluster", "nodes"} {
 		b.Gap(Gap{Path: path, Reason: ReasonNotCollected, Detail: "the input is only a log; run kubectl noderes collect"})

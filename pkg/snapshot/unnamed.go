@@ -1,6 +1,14 @@
 package snapshot
 
-// Names that stand in for those that an excerpt does not have. No command is printed with them.
+import (
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/fragment"
+)
+
+// Names that earlier releases gave to what an excerpt did not name. Their bundles still have them. Now such a name is "<unknown>".
 const (
 	// UnnamedNode is the node of a log that names none.
 	UnnamedNode = "node"
@@ -19,15 +27,19 @@ func (s *Snapshot) OnlyLog() (node string, ok bool) {
 	return "", false
 }
 
-// Unnamed reports whether the names of the input's node and pod are stand-ins.
+// Unnamed reports whether the input names neither its pods nor, if it has none, its node.
 func (s *Snapshot) Unnamed() bool {
-	if pods, _ := s.Pods(); len(pods) == 1 && pods[0].Name == UnnamedPod && pods[0].Namespace == UnnamedPod {
+	pods, _ := s.Pods()
+	if len(pods) == 1 && pods[0].Name == UnnamedPod && pods[0].Namespace == UnnamedPod {
 		return true
 	}
-	names := s.nodeNames()
-	if len(names) != 1 || names[0] != UnnamedNode {
+	if len(pods) > 0 {
+		return !slices.ContainsFunc(pods, func(p corev1.Pod) bool { return !fragment.IsUnknown(p.Name) })
+	}
+	names := s.NodeNames()
+	if len(names) != 1 {
 		return false
 	}
 	nodes, _ := s.Nodes()
-	return len(nodes) == 0
+	return fragment.IsUnknown(names[0]) || (names[0] == UnnamedNode && len(nodes) == 0)
 }

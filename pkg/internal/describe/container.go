@@ -74,7 +74,7 @@ func (o *object) state(container string, b block) (state corev1.ContainerState) 
 		if fragment.CompleteEnd(o.pod, container, end, s.has("Exit Code")) {
 			state.Terminated = end
 		} else {
-			o.set.Drop(`"%s: Terminated": its Reason or Exit Code is cut off`, b.key)
+			o.set.Drop("%s Terminated: its Reason or Exit Code is cut off", b.key)
 		}
 	default:
 		o.drop("the state", b.value)

@@ -10,45 +10,54 @@ import (
 	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/describe"
-	"github.com/noderes/kubectl-noderes/pkg/manifest"
+	"github.com/noderes/kubectl-noderes/pkg/internal/fragment"
+	"github.com/noderes/kubectl-noderes/pkg/internal/mask"
+	"github.com/noderes/kubectl-noderes/pkg/internal/unwrap"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
+const describeLayout = "kubectl describe output"
+
 func readDescribed(in io.Reader, name string, at time.Time) (*snapshot.Snapshot, Summary, error) {
 	r := newReading()
-	r.summary.Layout = "kubectl describe output"
+	r.summary.Layout = describeLayout
 	if err := r.described(in, name, at); err != nil {
 		return nil, Summary{}, err
 	}
 	return r.build()
 }
 
-// isExcerpt distinguishes a container's block from a manifest that quotes one.
-func isExcerpt(start []byte) bool {
-	return describe.IsExcerpt(start) && !bytes.Contains(start, []byte("apiVersion"))
-}
-
 // described adds the pods and nodes of the output of kubectl describe, and their events.
 func (r *reading) described(in io.Reader, name string, at time.Time) error {
 	data, err := readAll(in, maxDescribeBytes)
 	if err == nil {
-		data, err = manifest.Text(data)
+		data, err = unwrap.Decode(data)
 	}
 	if err != nil {
 		return err
 	}
-	text := string(data)
-	if !describe.Begins(data) && describe.IsExcerpt(data) {
-		if text, err = describe.AsPod(text, snapshot.UnnamedPod, snapshot.UnnamedNode); err != nil {
-			return err
-		}
-	}
-	found := describe.Parse(text, at)
+	found := describe.Parse(&fragment.Set{}, at, string(data))
 	if len(found.Pods)+len(found.Nodes) == 0 {
-		if len(found.Broken) > 0 {
-			return fmt.Errorf("%s %.100q: %w", found.Broken[0].Kind, found.Broken[0].Name, found.Broken[0].Err)
-		}
-		return fmt.Errorf("%w: it describes no pod and no node", ErrUnknown)
+		return errNothingDescribed(found)
+	}
+	return r.addFragments(found, name)
+}
+
+func errNothingDescribed(found describe.Result) error {
+	switch {
+	case len(found.Broken) > 0:
+		return fmt.Errorf("%s %.100q: %w", found.Broken[0].Kind, found.Broken[0].Name, found.Broken[0].Err)
+	case len(found.Dropped) > 0:
+		return fmt.Errorf("%w: skipped %s", ErrUnknown, mask.Text(found.Dropped[0]))
+	}
+	return fmt.Errorf("%w: it describes no pod and no node", ErrUnknown)
+}
+
+// addFragments adds what was rebuilt from text, and names what was not.
+func (r *reading) addFragments(found describe.Result, name string) error {
+	for _, dropped := range found.Dropped {
+		what, why, _ := strings.Cut(mask.Text(dropped), ": ")
+		r.warn(what, errors.New(why))
 	}
 	for _, b := range found.Broken[:min(len(found.Broken), maxWarnings)] {
 		r.builder.Gap(snapshot.Gap{
@@ -78,7 +87,7 @@ func addDescribed[T any](r *reading, name, kind string, objects []T) error {
 	whole := r.listed[kind]
 	err = r.objects(file{Reader: bytes.NewReader(data), path: name}, kind)
 	if !whole {
-		r.builder.Incomplete("only the objects in the output of kubectl describe are known", kind)
+		r.builder.Incomplete("only the objects in this "+r.summary.Layout+" are known", kind)
 	}
 	return err
 }

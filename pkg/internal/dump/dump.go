@@ -14,7 +14,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/describe"
 	"github.com/noderes/kubectl-noderes/pkg/internal/objectstream"
-	"github.com/noderes/kubectl-noderes/pkg/manifest"
+	"github.com/noderes/kubectl-noderes/pkg/internal/unwrap"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
@@ -22,7 +22,9 @@ import (
 var Forms = []string{
 	"a bundle or an HTML page of kubectl noderes",
 	"objects as kubectl get -o json or -o yaml prints them, or a folder of such files",
-	"the output of kubectl describe pod or kubectl describe node",
+	"the output of kubectl describe pod or kubectl describe node, or a part of it",
+	"manifests, as helm template or kustomize build prints them",
+	"a pod's status, resources or events, or a pasted text with any of these",
 	"kubectl cluster-info dump, printed or as a folder",
 	"a troubleshoot.sh support bundle, a must-gather, an Insights archive or a sosreport",
 	"a kubelet log or a kernel log",
@@ -42,6 +44,8 @@ type Summary struct {
 	TimeFrom string
 	// Warnings are about wanted files that could not be used, except for lists, which the snapshot reports itself.
 	Warnings []string
+	// Notes are about the other parts of a pasted text.
+	Notes []string
 }
 
 // Open reads a file or a folder. at, which may be zero, is taken for the time of a text that has only ages.
@@ -99,17 +103,25 @@ func Read(r io.Reader, name string, at time.Time) (*snapshot.Snapshot, Summary, 
 	return readArchive(format, io.NewSectionReader(bytes.NewReader(data), 0, int64(len(data))))
 }
 
-func readText(in *bufio.Reader, name string, at time.Time) (*snapshot.Snapshot, Summary, error) {
-	start, err := in.Peek(sniffBytes)
+func readText(in io.Reader, name string, at time.Time) (*snapshot.Snapshot, Summary, error) {
+	data, err := io.ReadAll(io.LimitReader(in, maxPasteBytes+1))
 	switch {
-	case err != nil && err != io.EOF:
+	case err != nil:
 		return nil, Summary{}, err
-	case err == io.EOF && len(bytes.TrimSpace(start)) == 0:
+	case len(bytes.TrimSpace(data)) == 0:
 		return nil, Summary{}, fmt.Errorf("%w: it is empty", ErrUnknown)
+	case len(data) <= maxPasteBytes:
+		return readPaste(data, name, at)
 	}
-	if text, _ := manifest.Text(start); describe.Begins(text) || isExcerpt(text) {
+	in = io.MultiReader(bytes.NewReader(data), in)
+	if start, _ := unwrap.Decode(data[:sniffBytes]); describe.Recognizes(start) && !objectStart().Match(start) {
 		return readDescribed(in, name, at)
 	}
+	return readUnaltered(in, name)
+}
+
+// readUnaltered reads objects, a log or a page as a program wrote them.
+func readUnaltered(in io.Reader, name string) (*snapshot.Snapshot, Summary, error) {
 	s, err := snapshot.Read(in, name)
 	switch {
 	case errors.Is(err, snapshot.ErrNoObjects):

@@ -22,6 +22,9 @@ const (
 	maxJournalBytes = 1 << 30 // of a compressed log, unpacked
 	maxSysinfos     = 256     // archives within a must-gather, of 64 MiB each
 
+	// maxPasteBytes bounds a text that is searched for blocks. An issue on GitHub has at most 64 KiB.
+	maxPasteBytes    = 4 << 20
+	maxPasteBlocks   = 2_000
 	maxDescribeBytes = 32 << 20
 	maxWarnings      = 5
 )

@@ -176,7 +176,7 @@ func (r *reading) nodeOfHost(host string) string {
 
 func (r *reading) build() (*snapshot.Snapshot, Summary, error) {
 	if more := r.warnings - maxWarnings; more > 0 {
-		r.summary.Warnings = append(r.summary.Warnings, fmt.Sprintf("skipped %d more files that could not be used", more))
+		r.summary.Warnings = append(r.summary.Warnings, fmt.Sprintf("skipped %d more files or parts that could not be used", more))
 	}
 	if len(r.listed) == 0 && r.nodeFiles == 0 {
 		return nil, Summary{}, fmt.Errorf("%w: %s", ErrUnknown, strings.Join(append([]string{"no pods, nodes or node files in this " + r.summary.Layout}, r.summary.Warnings...), "; "))

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+	"github.com/noderes/kubectl-noderes/pkg/internal/fragment"
 )
 
 var sosreport = layout{
@@ -95,7 +95,7 @@ func finishSosreport(r *reading) {
 	host := cmp.Or(own("sos_commands/host/hostname"), own("proc/sys/kernel/hostname"))
 	node := cmp.Or(r.nodeOfHost(host), host)
 	if node == "" && len(r.listed) == 0 {
-		node = snapshot.UnnamedNode
+		node = fragment.Unknown
 	}
 	for _, name := range r.heldPaths() {
 		below, ok := strings.CutPrefix(name, strings.TrimPrefix(r.root+"/", "/"))

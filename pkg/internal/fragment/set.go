@@ -22,6 +22,7 @@ type Set struct {
 	Dropped []string
 
 	podNames, nodeNames Names
+	eventCounts         map[string]int
 }
 
 // Drop notes a recognized part that is not used.
@@ -55,20 +56,29 @@ func (s *Set) AddNode(node corev1.Node, events []corev1.Event) {
 }
 
 func (s *Set) addEvents(about corev1.ObjectReference, events []corev1.Event) {
-	for i, e := range events {
+	if s.eventCounts == nil {
+		s.eventCounts = map[string]int{}
+	}
+	for _, e := range events {
+		s.eventCounts[about.Name]++
 		about.FieldPath = e.InvolvedObject.FieldPath
 		e.TypeMeta, e.InvolvedObject = metav1.TypeMeta{APIVersion: "v1", Kind: "Event"}, about
-		e.Namespace, e.Name = about.Namespace, fmt.Sprintf("%s.%d", about.Name, i+1)
+		e.Namespace, e.Name = about.Namespace, fmt.Sprintf("%s.%d", about.Name, s.eventCounts[about.Name])
 		s.Events = append(s.Events, e)
 	}
 }
 
 // AddEvents adds events that came without their object, oldest first. Those that name none are taken to be about one object.
 func (s *Set) AddEvents(events []corev1.Event) {
+	kind := kindOfEvents(events)
+	namespace, name := podInMessages(events)
 	var order []corev1.ObjectReference
 	groups := map[corev1.ObjectReference][]corev1.Event{}
 	for _, e := range events {
-		about := corev1.ObjectReference{Kind: cmp.Or(e.InvolvedObject.Kind, kindOfEvents(events)), Namespace: e.InvolvedObject.Namespace, Name: e.InvolvedObject.Name}
+		about := corev1.ObjectReference{Kind: cmp.Or(e.InvolvedObject.Kind, kind), Namespace: e.InvolvedObject.Namespace, Name: e.InvolvedObject.Name}
+		if about.Kind == "Pod" && about.Name == "" {
+			about.Namespace, about.Name = namespace, name
+		}
 		if groups[about] == nil {
 			order = append(order, about)
 		}
@@ -102,6 +112,21 @@ func (s *Set) addToKnown(about corev1.ObjectReference, events []corev1.Event) bo
 	about.Namespace = s.Pods[i].Namespace
 	s.addEvents(about, events)
 	return true
+}
+
+var inPod = lazyregexp.New(` in pod ([a-z0-9][a-z0-9.-]*)_([a-z0-9][a-z0-9-]*)\(`)
+
+// podInMessages is the pod that the messages of events name, if any does.
+func podInMessages(events []corev1.Event) (namespace, name string) {
+	for _, e := range events {
+		if m := assigned().FindStringSubmatch(e.Message); m != nil {
+			return m[1], m[2]
+		}
+		if m := inPod().FindStringSubmatch(e.Message); m != nil {
+			return m[2], m[1]
+		}
+	}
+	return "", ""
 }
 
 var nodeReasons = []string{"SystemOOM", "OOMKilling", "EvictionThresholdMet", "DisruptionBlocked", "Unconsolidatable", "RegisteredNode", "FreeDiskSpaceFailed", "ImageGCFailed"}

@@ -9,6 +9,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/intake"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
@@ -22,7 +23,7 @@ const maxParts = 500
 // parts are what was found anywhere in one fragment.
 type parts struct {
 	meta     metav1.ObjectMeta
-	isPod    bool // by its kind
+	kind     string
 	nodeName string
 	status   corev1.PodStatus
 	events   []corev1.Event
@@ -91,7 +92,9 @@ func (p *parts) find(key string, value any) {
 	if !isObject || p.take(key, o) {
 		return
 	}
-	p.isPod = p.isPod || o["kind"] == "Pod"
+	if kind, isText := o["kind"].(string); isText && p.kind == "" && has(o, "metadata", "spec", "status") {
+		p.kind = kind
+	}
 	if name, isText := o["nodeName"].(string); isText {
 		p.nodeName = name
 	}
@@ -201,8 +204,11 @@ func (s *Set) addParts(p *parts, elided bool) {
 		return
 	}
 	pod := corev1.Pod{ObjectMeta: p.meta, Status: p.status, Spec: corev1.PodSpec{NodeName: p.nodeName}}
-	if whole := p.isPod && !elided && len(p.containers["containers"]) > 0; !whole {
+	if whole := p.kind == "Pod" && !elided && len(p.containers["containers"]) > 0; !whole {
 		MarkUnseen(&pod.ObjectMeta, OtherContainers, Scheduling)
+	}
+	if p.kind != "" && p.kind != "Pod" && pod.Name != "" { // a workload's template
+		pod.OwnerReferences = []metav1.OwnerReference{{Kind: p.kind, Name: pod.Name, Controller: ptr.To(true)}}
 	}
 	if len(pod.OwnerReferences) == 0 {
 		MarkUnseen(&pod.ObjectMeta, Owner)
@@ -253,7 +259,7 @@ func (p *parts) specs(pod *corev1.Pod, found []object, names *Names, elided bool
 		} else {
 			MarkUnseen(&pod.ObjectMeta, Limits(c.Name), Requests(c.Name))
 		}
-		if elided || !p.isPod {
+		if elided || p.kind == "" {
 			MarkUnseen(&pod.ObjectMeta, Settings(c.Name))
 		}
 	}
@@ -278,7 +284,7 @@ func (s *Set) statuses(p *parts, pod *corev1.Pod, specs *[]corev1.Container, fou
 			end, _ := raw["terminated"].(object)
 			if state.Terminated != nil && !CompleteEnd(pod, status.Name, state.Terminated, has(end, "exitCode")) {
 				state.Terminated = nil
-				s.Drop("a termination without its reason or exit code")
+				s.Drop("a termination: its reason or exit code is cut off")
 			}
 		}
 		if slices.ContainsFunc(*specs, func(c corev1.Container) bool { return c.Name == status.Name }) {

@@ -1,0 +1,110 @@
+package snapshot
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/fragment"
+	"github.com/noderes/kubectl-noderes/pkg/internal/objectstream"
+)
+
+// PastedText is the [Manifest] Tool of a snapshot that was put together from the blocks of a text.
+const PastedText = "pasted text"
+
+// otherWorkloads is the kind under which the manifests of all other kinds with a pod template are kept, such as an Argo Rollout.
+const otherWorkloads = "PodTemplate"
+
+func isOtherWorkload(item objectstream.Item) bool {
+	hasTemplate := bytes.Contains(item.JSON, []byte(`"template":{`)) && bytes.Contains(item.JSON, []byte(`"containers":[`))
+	return item.Err == nil && hasTemplate && objectstream.String(item.JSON, "metadata", "uid") == ""
+}
+
+// HasOnlySpec reports whether nothing shows that an API server has seen a pod.
+func HasOnlySpec(pod *corev1.Pod) bool {
+	status := &pod.Status
+	statuses := len(status.Conditions) + len(status.ContainerStatuses) + len(status.InitContainerStatuses)
+	created := pod.UID != "" || !pod.CreationTimestamp.IsZero()
+	return !created && status.Phase == "" && statuses == 0
+}
+
+// IsManifest reports whether a pod of the snapshot is only a spec, in an input that has nothing else about it.
+func (s *Snapshot) IsManifest(pod *corev1.Pod) bool {
+	if !HasOnlySpec(pod) || !s.mayHoldManifests() {
+		return false
+	}
+	events, _ := s.Events()
+	return !slices.ContainsFunc(events, func(e corev1.Event) bool { return e.InvolvedObject.Name == pod.Name && e.InvolvedObject.Kind == "Pod" })
+}
+
+// mayHoldManifests is false for what was collected from a cluster.
+func (s *Snapshot) mayHoldManifests() bool {
+	if s.manifest.Tool == PastedText {
+		return true
+	}
+	_, nodesErr := s.Nodes()
+	return s.manifest.CapturedAt.IsZero() && Reason(nodesErr) == ReasonNotCollected && len(s.ReadNodes()) == 0
+}
+
+// Templates returns a pod for each workload of an input without running pods, such as the output of helm template. Each has the
+// name of its workload, which is its controller. Errors are those of the workloads that could not be decoded.
+func (s *Snapshot) Templates() (templates []corev1.Pod, errs []error) {
+	pods, _ := s.Pods()
+	hasRunning := slices.ContainsFunc(pods, func(p corev1.Pod) bool { return !HasOnlySpec(&p) })
+	if (hasRunning && s.manifest.Tool != PastedText) || !s.mayHoldManifests() {
+		return nil, nil
+	}
+	for _, kind := range []string{"Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "Job", "CronJob", otherWorkloads} {
+		var list struct{ Items []json.RawMessage }
+		if data, err := s.CustomList(savedKinds[kind].resource); err != nil || json.Unmarshal(data, &list) != nil {
+			continue // Unreadable reports a list that is there
+		}
+		for _, item := range list.Items {
+			switch pod, err := templateOf(item); {
+			case err != nil:
+				errs = append(errs, fmt.Errorf("%s %s: %w", printable(cut(objectstream.String(item, "kind"), 63)), printable(cut(objectstream.String(item, "metadata", "name"), 253)), harmless(err)))
+			case pod != nil:
+				templates = append(templates, *pod)
+			}
+		}
+	}
+	return templates, errs
+}
+
+// templateOf returns nil for a workload that another one controls.
+func templateOf(item []byte) (*corev1.Pod, error) {
+	type templated struct{ Template *corev1.PodTemplateSpec }
+	var o struct {
+		metav1.TypeMeta
+		Metadata metav1.ObjectMeta
+		templated
+		Spec struct {
+			templated
+			JobTemplate struct{ Spec templated }
+		}
+	}
+	if err := json.Unmarshal(item, &o); err != nil {
+		return nil, err
+	}
+	template := cmp.Or(o.Spec.Template, o.Spec.JobTemplate.Spec.Template, o.Template)
+	switch {
+	case metav1.GetControllerOfNoCopy(&o.Metadata) != nil:
+		return nil, nil
+	case template == nil || len(template.Spec.Containers) == 0:
+		return nil, errors.New("no containers in spec.template")
+	}
+	name := cmp.Or(o.Metadata.Name, o.Metadata.GenerateName, fragment.Unknown)
+	pod := &corev1.Pod{Spec: template.Spec, ObjectMeta: metav1.ObjectMeta{
+		Name: name, Namespace: o.Metadata.Namespace, Labels: template.Labels, Annotations: template.Annotations,
+		OwnerReferences: []metav1.OwnerReference{{APIVersion: o.APIVersion, Kind: o.Kind, Name: name, Controller: ptr.To(true)}},
+	}}
+	pod.Spec.InitContainers, pod.Spec.Containers = requestLimits(pod.Spec.InitContainers), requestLimits(pod.Spec.Containers)
+	return pod, nil
+}
