@@ -88,10 +88,10 @@ func TestSavedLog(t *testing.T) {
 		"Nov  2 09:58:12 worker-1 kubelet[4242]: " + line:                 "worker-1",
 		"2026-11-20T09:58:12+0000 worker-2 k3s[4242]: " + line:            "worker-2",
 		line + "\n" + `I1120 09:58:13.0 4242 a.go:1] "b" node="worker-3"`: "worker-3",
-		line: UnnamedNode,
+		line: "<unknown>",
 		"Nov  2 09:58:12 worker-4 kernel: eth0: link up":                                                     "worker-4",
-		"[    0.000000] Linux version 6.12.1":                                                                UnnamedNode,
-		"grep of a day\n[Mon Nov  2 2026] Memory cgroup out of memory: Killed process 7 (java) total-vm:1kB": UnnamedNode,
+		"[    0.000000] Linux version 6.12.1":                                                                "<unknown>",
+		"grep of a day\n[Mon Nov  2 2026] Memory cgroup out of memory: Killed process 7 (java) total-vm:1kB": "<unknown>",
 	} {
 		file := filepath.Join(t.TempDir(), "kubelet.log")
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
