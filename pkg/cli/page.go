@@ -10,6 +10,7 @@ import (
 	"github.com/moby/term"
 
 	"github.com/noderes/kubectl-noderes/pkg/collect"
+	"github.com/noderes/kubectl-noderes/pkg/internal/fragment"
 	"github.com/noderes/kubectl-noderes/pkg/render/page"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -47,6 +48,9 @@ func (o *outputOptions) page(w io.Writer, reports []report.Report, selection *re
 	options := page.Options{Selection: selection}
 	if o.data != nil && o.holdsBundle() {
 		options.Bundle = bundleOf(o.data, func(namespace string) bool {
+			if fragment.IsUnknown(namespace) {
+				return true
+			}
 			if o.scanned != nil {
 				return o.scanned.Namespace == "" || o.scanned.Namespace == namespace
 			}

@@ -314,7 +314,7 @@ func (o *ScanOptions) Run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	known := r.Scan.Pods.Total > 0 || o.scope.Nodes
+	known := r.Scan.Pods.Total+r.Scan.Manifests > 0 || o.scope.Nodes
 	if !known && o.namespaceInferred {
 		return fmt.Errorf("%q is neither a type that scan supports nor a namespace with pods", o.namespaceFlag)
 	}

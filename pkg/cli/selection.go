@@ -105,6 +105,7 @@ func (o *ExplainPodOptions) runSelection(ctx context.Context) (err error) {
 	options := diagnose.Options{At: o.at, Container: o.container, Zone: o.karpenter.zone, History: o.history.read(s)}
 	var errs []error
 	reports := diagnose.NotCreated(s, sel, options)
+	manifests := diagnose.Manifests(s, sel, options)
 	there := sel
 	there.Workloads = nil
 	for _, ref := range sel.Workloads {
@@ -116,7 +117,7 @@ func (o *ExplainPodOptions) runSelection(ctx context.Context) (err error) {
 	}
 	found := diagnose.Selected{Of: sel.String()}
 	if len(sel.Workloads) == 0 || len(there.Workloads) > 0 {
-		if found, err = diagnose.Select(s, there); err != nil {
+		if found, err = diagnose.Select(s, there); err != nil && !explainsAll(manifests, there) {
 			errs = append(errs, diagnose.WithoutExplained(err, reports))
 		}
 		found.Of = cmp.Or(found.Of, sel.String())
@@ -132,6 +133,12 @@ func (o *ExplainPodOptions) runSelection(ctx context.Context) (err error) {
 			continue
 		}
 		reports = append(reports, r)
+	}
+	if len(reports) == 0 || len(sel.Workloads) == 0 {
+		reports = append(reports, manifests[:min(len(manifests), sel.Most)]...)
+		if more := len(manifests) - sel.Most; more > 0 {
+			tell(o.ErrOut, hinted+counted(more, "more manifest")+" not shown; scan checks them all")
+		}
 	}
 	gone := diagnose.GonePods(s, options)
 	reports = append(reports, gone[:min(len(gone), sel.Most)]...)
@@ -172,6 +179,11 @@ func (o *ExplainPodOptions) runSelection(ctx context.Context) (err error) {
 		return err
 	}
 	return o.checkFailOn(reports)
+}
+
+// explainsAll reports whether the reports of manifests answer a selection that has no pods.
+func explainsAll(manifests []report.Report, sel workload.Selection) bool {
+	return len(manifests) > 0 && len(manifests) >= len(sel.Workloads)
 }
 
 // writeNoPods answers as kubectl get does: with an empty list for a program, and with a message for a person.

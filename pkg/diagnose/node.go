@@ -14,14 +14,17 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/nodes"
+	"github.com/noderes/kubectl-noderes/pkg/internal/fragment"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
 // Node explains one node. Errors: *NotFoundError.
 func Node(s *snapshot.Snapshot, name string, o Options) (report.Report, error) {
-	if _, isLog := s.OnlyLog(); isLog && s.Unnamed() { // the log does not contradict any name
-		name = snapshot.UnnamedNode
+	if names := s.NodeNames(); len(names) == 1 {
+		if _, isLog := s.OnlyLog(); (isLog && s.Unnamed()) || fragment.IsUnknown(names[0]) { // the input does not contradict any name
+			name = names[0]
+		}
 	}
 	if known := s.NodeNames(); !slices.Contains(known, name) {
 		return report.Report{}, &facts.NotFoundError{What: "nodes", Name: name, Known: known}
@@ -76,7 +79,7 @@ func Node(s *snapshot.Snapshot, name string, o Options) (report.Report, error) {
 		describeVersion(n, d)
 	}
 	findings, answer := q.Answer()
-	return report.Report{
+	return withoutUnknownNames(report.Report{
 		APIVersion:    report.APIVersion,
 		Kind:          report.NodeReport,
 		Metadata:      nodeMetadata(n),
@@ -87,7 +90,7 @@ func Node(s *snapshot.Snapshot, name string, o Options) (report.Report, error) {
 		Placement:     placed,
 		Consolidation: removal.verdictOf(name, findings),
 		Gaps:          gaps,
-	}, nil
+	}), nil
 }
 
 // nodeQuestion asks what is wrong with a node itself, for explain and for scan.
@@ -122,8 +125,8 @@ func nodeMetadata(n *facts.Node) report.Metadata {
 // describeNode words the answer with the node as its subject.
 func describeNode(n *facts.Node, findings []report.Finding, lead int, d *check.Draft) {
 	d.Gaps = n.Gaps.List()
-	if n.Snap.Unnamed() {
-		d.About = "unnamed node"
+	if fragment.IsUnknown(n.Name) || (n.Name == snapshot.UnnamedNode && n.Snap.Unnamed()) {
+		d.About = "the node"
 	} else {
 		d.Again = change.ExplainNode(n.Name)
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/past"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/termination"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/watch"
+	"github.com/noderes/kubectl-noderes/pkg/internal/fragment"
 	"github.com/noderes/kubectl-noderes/pkg/prometheus"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -34,7 +35,7 @@ func Pod(s *snapshot.Snapshot, namespace, name string, o Options) (report.Report
 		}
 		return report.Report{}, facts.NoPodsError{Err: err}
 	}
-	if s.Unnamed() && len(pods) == 1 && pods[0].Name == snapshot.UnnamedPod { // the excerpt does not contradict any name
+	if s.Unnamed() && len(pods) == 1 { // the excerpt does not contradict any name
 		return explainPod(s, &pods[0], o)
 	}
 	pod, err := facts.FindPod(pods, namespace, name)
@@ -53,11 +54,14 @@ func explainPod(s *snapshot.Snapshot, pod *corev1.Pod, o Options) (report.Report
 	if o.Container != "" && !facts.HasContainer(pod, o.Container) {
 		return report.Report{}, &facts.NotFoundError{What: "containers", Name: o.Container, In: "pod " + pod.Namespace + "/" + pod.Name, Known: facts.ContainerNames(pod)}
 	}
+	if s.IsManifest(pod) {
+		return manifestReport(s, pod, o), nil
+	}
 	n := facts.NewNode(s, pod.Spec.NodeName, o.At)
 	c := facts.NewPod(n, pod)
 	findings, answer := podQuestion(c, o).Answer()
 	placed, resources := managers.PlacementOf(c), cpu.Resources(c)
-	return report.Report{
+	r := report.Report{
 		APIVersion: report.APIVersion,
 		Kind:       report.PodReport,
 		Metadata:   report.Metadata{Namespace: pod.Namespace, Name: pod.Name, UID: string(pod.UID), Node: pod.Spec.NodeName},
@@ -68,7 +72,11 @@ func explainPod(s *snapshot.Snapshot, pod *corev1.Pod, o Options) (report.Report
 		Placement:  placed,
 		Resources:  resources,
 		Gaps:       n.Gaps.List(),
-	}, nil
+	}
+	if c.IsFragment() {
+		noteUnseen(c, &r)
+	}
+	return withoutUnknownNames(r), nil
 }
 
 // podQuestion asks what is wrong with a pod, for explain and for scan.
@@ -126,10 +134,8 @@ func describePod(c *facts.Pod, findings []report.Finding, d *check.Draft) {
 	}
 	coverage.DescribeUnchecked(c, findings, d)
 	describeVersion(c.Node, d)
-	if !c.Snap.Unnamed() {
+	if !c.Snap.Unnamed() && !fragment.IsUnknown(c.Object.Name) && !fragment.IsUnknown(c.Object.Namespace) {
 		d.Again = change.ExplainPod(c.Object.Namespace, c.Object.Name)
 	}
-	if c.Snap.Unnamed() && len(c.Object.Spec.Containers) == 1 && c.Object.Name == snapshot.UnnamedPod {
-		d.About = "container " + c.Object.Spec.Containers[0].Name
-	}
+	d.About = describeFragment(c, d.Subject, d.About)
 }

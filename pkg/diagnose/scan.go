@@ -64,7 +64,8 @@ func Scan(s *snapshot.Snapshot, scope Scope, o Options) (report.Report, error) {
 	c.findSilent()
 	if scope.Pods != nil {
 		c.out.Of = scope.Pods.String()
-		if err := c.pods(); err != nil {
+		hasManifests := c.manifests()
+		if err := c.pods(); err != nil && !(hasManifests && absent(err)) {
 			if !scope.Nodes || !absent(err) {
 				return report.Report{}, err
 			}
@@ -97,7 +98,7 @@ func Scan(s *snapshot.Snapshot, scope Scope, o Options) (report.Report, error) {
 		Gaps:       c.gaps.List(),
 	}
 	r.Answer = scan.Answer(c.out.Rows)
-	return r, nil
+	return withoutUnknownNames(r), nil
 }
 
 // scannedHost is a node whose pods are scanned.
@@ -164,7 +165,7 @@ func (c *scanner) census(pods []corev1.Pod) *workload.Census {
 	counted := map[string]bool{} // concatenated lists can repeat a pod
 	for i := range pods {
 		name := pods[i].Namespace + "/" + pods[i].Name
-		if c.inScope(&pods[i]) && !counted[name] {
+		if c.inScope(&pods[i]) && !c.s.IsManifest(&pods[i]) && !counted[name] {
 			counted[name] = true
 			census.Count(&pods[i])
 		}
@@ -181,7 +182,7 @@ func (c *scanner) pods() error {
 	census := c.census(pods)
 	byName := map[string]*corev1.Pod{}
 	for i := range pods {
-		if c.inScope(&pods[i]) {
+		if c.inScope(&pods[i]) && !c.s.IsManifest(&pods[i]) {
 			byName[pods[i].Namespace+"/"+pods[i].Name] = &pods[i]
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/internal/fragment"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
@@ -21,6 +22,8 @@ import (
 type statusReasons struct {
 	pod, waiting, terminated string
 	container                facts.Container
+	// exitUnseen: the input is a fragment that ends before the exit code.
+	exitUnseen bool
 }
 
 func statusOf(c *facts.Pod, container string) statusReasons {
@@ -41,6 +44,7 @@ func statusOf(c *facts.Pod, container string) statusReasons {
 		if end := k.End(); end != nil && (end.ExitCode != 0 || end.Reason == "OOMKilled") {
 			s.terminated = end.Reason
 		}
+		s.exitUnseen = c.Unseen(fragment.ExitCode(k.Name))
 		if s.container = k; s.waiting != "" || s.terminated != "" {
 			break
 		}
@@ -102,7 +106,7 @@ func (s statusReasons) line(shown string) string {
 			}
 			parts = slices.Insert(parts, 0, "Running")
 		}
-		if end := k.End(); end != nil && end.ExitCode != 0 {
+		if end := k.End(); end != nil && end.ExitCode != 0 && !s.exitUnseen {
 			if slices.Equal(parts, []string{"Running"}) {
 				parts[0] = fmt.Sprintf("Running again after exit code %d", end.ExitCode)
 			} else {

@@ -42,6 +42,9 @@ func (p *page) scanSummary(s report.Scan) {
 
 // Unmeasured returns a warning that counts the pods of which only the status was checked. It is "" if the rows could cover all of them.
 func Unmeasured(s report.Scan) string {
+	if s.Manifests > 0 && s.Pods.Total == 0 {
+		return fmt.Sprintf("Only the spec was checked for %s: not usage, throttling, node fit, injected containers, or settings in images and ConfigMaps.", countOf(s.Manifests, "manifest"))
+	}
 	if s.Pods.Total-s.Pods.Measured <= s.Pods.Hurt {
 		return ""
 	}
@@ -71,7 +74,9 @@ func Scanned(s report.Scan) string {
 	}
 	what := "No problems found"
 	switch n := len(s.Rows); {
-	case n == 0 && s.Pods.Total+s.Nodes.Total == 0:
+	case n == 0 && s.Manifests > 0 && s.Pods.Total+s.Filtered == 0 && !s.Pods.AtLeast:
+		what = "No problems found in " + countOf(s.Manifests, "pod spec")
+	case n == 0 && s.Pods.Total+s.Nodes.Total+s.Manifests == 0:
 		what = "Nothing to scan"
 	case n == 0 && (s.Pods.AtLeast || s.Nodes.AtLeast):
 		what = "Incomplete: not every object could be read. No problem in the rest"
@@ -195,7 +200,7 @@ func ScanNames(w io.Writer, r report.Report) error {
 	for _, row := range r.Scan.Rows {
 		for _, s := range append([]report.Subject{row.Subject}, row.Workloads...) {
 			name := lower(s.Kind) + "/" + Escape(s.Name) + "\n"
-			if seen[name] {
+			if seen[name] || s.Name == "" {
 				continue
 			}
 			seen[name] = true

@@ -84,7 +84,7 @@ var shortKinds = map[string]string{"Deployment": "deploy", "StatefulSet": "sts",
 // scanName is the TYPE/NAME that explain takes, and how many other nodes or workloads share the row.
 func scanName(row report.ScanRow) string {
 	s := row.Subject
-	name, others := cmp.Or(shortKinds[s.Kind], lower(s.Kind))+"/"+Escape(s.Name), len(row.Workloads)-1
+	name, others := cmp.Or(shortKinds[s.Kind], lower(s.Kind))+"/"+Escape(cmp.Or(s.Name, "<unknown>")), len(row.Workloads)-1
 	switch s.Kind {
 	case "Node":
 		others = row.Nodes - 1

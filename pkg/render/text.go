@@ -274,7 +274,7 @@ func lower(kind string) string {
 // qualified gives namespace/name, escaped.
 func qualified(namespace, name string) string {
 	if name == "" {
-		name = "(unnamed)"
+		name = "<unknown>"
 	}
 	if namespace != "" {
 		name = namespace + "/" + name

@@ -17,6 +17,8 @@ type Scan struct {
 	NotJudged int `json:"notJudged,omitempty"`
 	// Starting counts the pods without a row that are not ready yet.
 	Starting int `json:"starting,omitempty"`
+	// Manifests counts the pods and workloads of which only the spec was checked, because the input has nothing else of them.
+	Manifests int `json:"manifests,omitempty"`
 	// Filtered counts the rows that a filter left out.
 	Filtered int `json:"filtered,omitempty"`
 	// Missing names the smallest permission or the flag with which more pods would be measured.

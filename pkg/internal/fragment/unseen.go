@@ -11,10 +11,13 @@ import (
 )
 
 // Unknown takes the place of a name that the input does not have, as in the output of kubectl. No object can have this name.
-const Unknown = "<unknown>"
+const Unknown = UnknownPrefix + ">"
+
+// UnknownPrefix begins every such name.
+const UnknownPrefix = "<unknown"
 
 // IsUnknown reports whether a name is [Unknown] or one of [Names].
-func IsUnknown(name string) bool { return strings.HasPrefix(name, "<unknown") }
+func IsUnknown(name string) bool { return strings.HasPrefix(name, UnknownPrefix) }
 
 // Names hands out unknown names that differ from each other.
 type Names struct{ count int }
@@ -27,7 +30,7 @@ func (n *Names) Or(name string) string {
 	if n.count++; n.count == 1 {
 		return Unknown
 	}
-	return fmt.Sprintf("<unknown-%d>", n.count)
+	return fmt.Sprintf("%s-%d>", UnknownPrefix, n.count)
 }
 
 // Field is a part of a pod that a fragment can lack.

@@ -13,6 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/alloc"
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/internal/fragment"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -221,6 +222,9 @@ func (k Container) EndField() string {
 func (c *Pod) EndEvidence(k Container, means string) report.Evidence {
 	t := k.End()
 	e := c.PodField(k.EndField(), fmt.Sprintf("%s, exit code %d", t.Reason, t.ExitCode), means)
+	if c.Unseen(fragment.ExitCode(k.Name)) {
+		e.Value = t.Reason
+	}
 	e.At = t.FinishedAt
 	return e
 }

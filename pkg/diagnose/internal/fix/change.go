@@ -13,6 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/internal/fragment"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -169,7 +170,13 @@ func (p plan) remedy() report.Remedy {
 // plan finds the place that the pod's spec comes from.
 func (in intent) plan() plan {
 	c := in.pod
-	if in.want.Empty() {
+	switch {
+	case c.IsManifest():
+		return plan{summary: in.setIn("the manifest"), unchecked: notChecked(report.NotSimulated, "The input has no cluster to check the change against.")}
+	case c.Unseen(fragment.Owner):
+		return plan{summary: in.summary, unchecked: notChecked(report.NotSimulated, "The input does not show the pod's owner."),
+			cautions: report.Warn(report.CautionPrecondition, "There is no command, because the input does not show the pod's owner.")}
+	case in.want.Empty():
 		return in.unchanged()
 	}
 	if _, ok := c.ContainerNamed(in.want.Container); !ok && in.want.OfContainer() {

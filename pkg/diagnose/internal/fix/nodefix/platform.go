@@ -6,6 +6,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/internal/fragment"
 	"github.com/noderes/kubectl-noderes/pkg/internal/platform"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -43,7 +44,7 @@ func OnPlatform(s *snapshot.Snapshot, r report.Remedy) report.Remedy {
 			why = platform.Of(node).Name + " manages the kubelet's configuration, so this needs another kind of node."
 		}
 	}
-	if len(r.Steps) > 0 && s.Unnamed() {
+	if len(r.Steps) > 0 && (s.Unnamed() || hasUnknownName(r.Steps)) {
 		if r.Steps.Runs("sudo") && !r.Steps.Runs("kubectl") {
 			r.Warn(report.CautionPrecondition, "Run this on the node.")
 			return r
@@ -54,4 +55,11 @@ func OnPlatform(s *snapshot.Snapshot, r report.Remedy) report.Remedy {
 		return r
 	}
 	return report.Remedy{Summary: r.Summary, Short: r.Short, Alternative: r.Alternative, Effect: r.Effect, Cautions: report.Warn(report.CautionPrecondition, why)}
+}
+
+func hasUnknownName(steps change.Steps) bool {
+	return slices.ContainsFunc(steps, func(step change.Step) bool {
+		inEdit := slices.ContainsFunc(step.Edits, func(e change.Edit) bool { return fragment.IsUnknown(e.Name) || fragment.IsUnknown(e.Namespace) })
+		return inEdit || slices.ContainsFunc(slices.Concat(step.Pipeline...), func(arg string) bool { return strings.Contains(arg, fragment.UnknownPrefix) })
+	})
 }

@@ -42,6 +42,9 @@ func (v oomVerdict) code() report.Code {
 // oomFinding writes a verdict down. A verdict on a nested group is left to the
 // rule that knows the group.
 func oomFinding(c *facts.Pod, v oomVerdict) (report.Finding, bool) {
+	if f, unseen := killWithUnseenLimit(c, v); unseen {
+		return f, true
+	}
 	code := v.code()
 	if code == report.NestedCgroupOOM {
 		return report.Finding{}, false

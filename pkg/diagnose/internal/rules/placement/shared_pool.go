@@ -157,8 +157,15 @@ func (c *podView) poolOf(k facts.Container) (string, []report.Evidence) {
 // one of its pod did not keep the pod from being Guaranteed. Init containers
 // count for the QoS class.
 func sidecarBreaksGuaranteed(c *podView) []report.Finding {
-	static, known := c.StaticCPU()
-	if !facts.Active(c.Object) || !static || !known || alloc.QOSClass(c.Object, c.Rules) == corev1.PodQOSGuaranteed || c.Object.Spec.Resources != nil {
+	if static, known := c.StaticCPU(); !facts.Active(c.Object) || !static || !known {
+		return nil
+	}
+	return c.brokenGuarantees()
+}
+
+// brokenGuarantees is what the spec alone decides of that.
+func (c *podView) brokenGuarantees() []report.Finding {
+	if alloc.QOSClass(c.Object, c.Rules) == corev1.PodQOSGuaranteed || c.Object.Spec.Resources != nil {
 		return nil
 	}
 	offenders := alloc.QOSOffenders(c.Object, c.Rules)

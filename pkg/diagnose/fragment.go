@@ -1,0 +1,77 @@
+package diagnose
+
+import (
+	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/coverage"
+	"github.com/noderes/kubectl-noderes/pkg/internal/fragment"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// describeFragment names a subject by those of its names that the input has. about is the usual form, with all names.
+func describeFragment(c *facts.Pod, subject report.Subject, about string) string {
+	var parts []string
+	switch {
+	case !strings.Contains(subject.Namespace+subject.Name+subject.Container, fragment.UnknownPrefix):
+		return about
+	case fragment.IsUnknown(subject.Name):
+	case fragment.IsUnknown(subject.Namespace), subject.Namespace == "":
+		parts = append(parts, strings.ToLower(subject.Kind)+" "+subject.Name)
+	default:
+		parts = append(parts, subject.Namespace+"/"+subject.Name)
+	}
+	switch {
+	case subject.Container != "" && !fragment.IsUnknown(subject.Container):
+		parts = append(parts, "container "+subject.Container)
+	case len(parts) > 0:
+	case subject.Container != "" && len(c.Object.Spec.Containers) == 1:
+		return "the container"
+	default:
+		return "the pod"
+	}
+	return strings.Join(parts, ", ")
+}
+
+// noteUnseen says what a fragment does not show. That matters more than the node's files.
+func noteUnseen(c *facts.Pod, r *report.Report) {
+	unseen := coverage.Unseen(c, r.Findings[r.LeadIndex()].Subject.Container)
+	if unseen == "" {
+		return
+	}
+	r.Gaps = append(r.Gaps, report.Gap{Wanted: podsFile, Reason: "the input shows only a part of the pod", Costs: unseen, Fix: "the output of kubectl get pod -o yaml"})
+	r.Answer.Unread = unseen + ": not in the input; kubectl get pod -o yaml has them"
+}
+
+// withoutUnknownNames leaves the names empty that the input does not have, so that no program takes a placeholder for a name.
+func withoutUnknownNames(r report.Report) report.Report {
+	clearNames(&r.Metadata.Namespace, &r.Metadata.Name, &r.Metadata.Node)
+	for i := range r.Findings {
+		clearSubject(&r.Findings[i].Subject)
+	}
+	if r.Scan == nil {
+		return r
+	}
+	for i := range r.Scan.Rows {
+		row := &r.Scan.Rows[i]
+		clearSubject(&row.Subject)
+		clearNames(&row.Owner)
+		for j := range row.Workloads {
+			clearSubject(&row.Workloads[j])
+		}
+		for j := range row.Examples {
+			clearNames(&row.Examples[j].Namespace, &row.Examples[j].Name, &row.Examples[j].Node)
+		}
+	}
+	return r
+}
+
+func clearSubject(s *report.Subject) { clearNames(&s.Namespace, &s.Name, &s.Container) }
+
+func clearNames(names ...*string) {
+	for _, name := range names {
+		if fragment.IsUnknown(*name) {
+			*name = ""
+		}
+	}
+}

@@ -1,0 +1,53 @@
+package coverage
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/internal/fragment"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// SpecChecks names what the rules for a manifest look for, and SpecUnchecked what they cannot see.
+const (
+	SpecChecks    = "heap sizes, minimum limits, QoS for exclusive CPUs, units"
+	SpecUnchecked = "usage, throttling, node fit, injected containers, and settings in images, ConfigMaps and Secrets"
+)
+
+// SpecOnly is the finding of a manifest in which no rule found a problem. It is no all-clear: nothing has run.
+func SpecOnly(c *facts.Pod) report.Finding {
+	f := report.NewFinding(report.EvidenceMissing, report.Proven, c.Subject(""), "Only the spec was checked ("+SpecChecks+"), and it shows no problem.")
+	for _, k := range c.Containers() {
+		f.Because = append(f.Because, c.PodField(k.Field("spec")+".resources", "read", "the input has no status"))
+	}
+	f.Reason, f.Title, f.Headline = "SpecOnly", check.TitlePartlyChecked, "no problem in the spec; nothing that runs was checked"
+	f.Figures = []report.Figure{{Name: "checked", Text: SpecChecks}}
+	if text := limitsText(c); text != "" {
+		f.Figures = append(f.Figures, report.Figure{Name: "limits", Text: text})
+	}
+	return f
+}
+
+// Unseen names what a fragment does not show of a pod and of a container, or of any container for "". It is "" if it shows all.
+func Unseen(c *facts.Pod, container string) string {
+	inContainer := func(field func(string) fragment.Field) bool {
+		return slices.ContainsFunc(c.Containers(), func(k facts.Container) bool {
+			return (container == "" || k.Name == container) && c.Unseen(field(k.Name))
+		})
+	}
+	var parts []string
+	for _, part := range []struct {
+		name   string
+		unseen bool
+	}{
+		{"limits", inContainer(fragment.Limits)}, {"requests", inContainer(fragment.Requests)}, {"probes, env", inContainer(fragment.Settings)},
+		{"other containers", c.Unseen(fragment.OtherContainers)}, {"owner", c.Unseen(fragment.Owner)}, {"node", fragment.IsUnknown(c.Object.Spec.NodeName)},
+	} {
+		if part.unseen {
+			parts = append(parts, part.name)
+		}
+	}
+	return strings.Join(parts, ", ")
+}

@@ -1,0 +1,57 @@
+package memory
+
+import (
+	"fmt"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/profile"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
+	"github.com/noderes/kubectl-noderes/pkg/internal/program"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// SpecRules are the rules that need only a pod's spec. Nothing was observed, so they report only what cannot work.
+var SpecRules = []check.Rule[*facts.Pod]{{Codes: []report.Code{report.ContainerStartOOM, report.MemoryNearLimit}, Find: limitsInSpec}}
+
+// minStartableLimit is the smallest limit that Docker accepts. runc alone takes about as much to start a container.
+const minStartableLimit = 6 << 20
+
+func limitsInSpec(c *facts.Pod) []report.Finding {
+	var out []report.Finding
+	for _, k := range c.Containers() {
+		switch limit := memsize.Bytes(k.Resources.Limits); {
+		case k.Resources.Limits.Memory().IsZero():
+		case limit < minStartableLimit:
+			f := report.NewFinding(report.ContainerStartOOM, report.Likely, c.Subject(k.Name),
+				fmt.Sprintf("Container %s will not start: its memory limit of %s is below the %s that a runtime needs.", k.Name, k.Resources.Limits.Memory(), memsize.Text(minStartableLimit)))
+			if diagnosis.LimitTooSmall(c, k.Name, "OOM-killed", &f) {
+				out = append(out, f)
+			}
+		default:
+			out = append(out, heapInSpec(c, k, limit)...)
+		}
+	}
+	return out
+}
+
+// heapInSpec reports a heap that alone can fill the limit. GOMEMLIMIT covers all of Go's memory, so it may equal the limit.
+func heapInSpec(c *facts.Pod, k facts.Container, limit uint64) []report.Finding {
+	u := full{Profile: profile.Of(c, k), limit: limit}
+	heap, known := u.Heap(limit)
+	fits := heap.Bytes < limit || (heap.Bytes == limit && u.Runtime.Name == program.Go)
+	if !known || heap.Flag == nil || fits {
+		return nil
+	}
+	why, tooLarge := heapTooLarge(u)
+	if !tooLarge {
+		return nil
+	}
+	f := report.NewFinding(report.MemoryNearLimit, report.Likely, c.Subject(k.Name),
+		fmt.Sprintf("Container %s allows a heap of %s within a memory limit of %s. It is OOM-killed before the heap is full.", k.Name, memsize.Text(heap.Bytes), memsize.Text(limit)),
+		c.PodField(k.Field("spec")+".resources.limits.memory", k.Resources.Limits.Memory().String(), ""))
+	f.Title, f.Headline = "Heap too large", fmt.Sprintf("a heap of %s does not fit in the %s memory limit", memsize.Text(heap.Bytes), memsize.Text(limit))
+	why.describe(&f)
+	return []report.Finding{f}
+}

@@ -1,0 +1,30 @@
+package placement
+
+import (
+	"slices"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/internal/fragment"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// SpecRules are the rules that need only a pod's spec.
+var SpecRules = []check.Rule[*facts.Pod]{{Codes: []report.Code{report.SidecarBreaksGuaranteed}, Find: guaranteesInSpec}}
+
+// guaranteesInSpec is sidecarBreaksGuaranteed for a node whose CPU Manager policy is unknown.
+func guaranteesInSpec(c *facts.Pod) []report.Finding {
+	if slices.ContainsFunc(c.Containers(), func(k facts.Container) bool {
+		return c.Unseen(fragment.Limits(k.Name)) || c.Unseen(fragment.Requests(k.Name))
+	}) {
+		return nil
+	}
+	findings := podOf(c).brokenGuarantees()
+	for i := range findings {
+		f := &findings[i]
+		f.Cap(report.Likely)
+		f.Title = "Not Guaranteed"
+		f.Remedies[0].Warn(report.CautionPrecondition, "Only nodes with cpuManagerPolicy: static give exclusive CPUs.")
+	}
+	return findings
+}

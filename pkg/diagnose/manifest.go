@@ -1,0 +1,121 @@
+package diagnose
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/coverage"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/memory"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/placement"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/units"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/scan"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
+)
+
+// specRules are the rules that need only a pod's spec.
+var specRules = slices.Concat(memory.SpecRules, placement.SpecRules, units.PodRules)
+
+// Manifests explains the workloads of a selection that the input has only as manifests, the worst first.
+func Manifests(s *snapshot.Snapshot, sel workload.Selection, o Options) []report.Report {
+	templates, _ := s.Templates()
+	var out []report.Report
+	for i := range templates {
+		if selectsManifest(sel, &templates[i]) {
+			out = append(out, manifestReport(s, &templates[i], o))
+		}
+	}
+	severity := func(r report.Report) int { return r.Findings[r.LeadIndex()].Severity.Rank() }
+	slices.SortStableFunc(out, func(a, b report.Report) int { return cmp.Compare(severity(a), severity(b)) })
+	return out
+}
+
+// selectsManifest takes a manifest without a namespace to be in any, as kubectl apply -n does.
+func selectsManifest(sel workload.Selection, pod *corev1.Pod) bool {
+	of := manifestSubject(pod)
+	inNamespace := sel.Namespace == "" || cmp.Or(pod.Namespace, sel.Namespace) == sel.Namespace
+	named := len(sel.Workloads) == 0 || slices.ContainsFunc(sel.Workloads, func(ref workload.Ref) bool {
+		return strings.EqualFold(ref.Kind.Kind, of.Kind) && ref.Name == of.Name
+	})
+	hasLabels := sel.Labels == nil || sel.Labels.Matches(labels.Set(pod.Labels))
+	return inNamespace && named && hasLabels
+}
+
+// manifestSubject is the workload of a template, or a pod itself.
+func manifestSubject(pod *corev1.Pod) report.Subject {
+	subject := report.Subject{Kind: "Pod", Namespace: pod.Namespace, Name: pod.Name}
+	if owner := metav1.GetControllerOfNoCopy(pod); owner != nil && owner.Name == pod.Name {
+		subject.Kind = owner.Kind
+	}
+	return subject
+}
+
+func manifestReport(s *snapshot.Snapshot, pod *corev1.Pod, o Options) report.Report {
+	c, of := facts.NewPod(facts.NewNode(s, "", o.At), pod), manifestSubject(pod)
+	found := check.Apply(specRules, c)
+	if o.Container != "" {
+		found = check.OfContainer(found, o.Container)
+	}
+	if !slices.ContainsFunc(found, func(f report.Finding) bool { return f.Severity != report.Info }) {
+		found = append(found, coverage.SpecOnly(c))
+	}
+	for i := range found {
+		found[i].Subject.Kind = of.Kind
+	}
+	q := questionOf(s, found)
+	q.Tiers = func(r check.Ranking) []check.Tier { return podTiers(r, false) }
+	q.Describe = func(_ []report.Finding, _ int, d *check.Draft) { d.About = describeFragment(c, d.Subject, d.About) }
+	findings, answer := q.Answer()
+	answer.Unread = coverage.SpecUnchecked
+	for i := range findings {
+		for j := range findings[i].Because {
+			findings[i].Because[j].Source = "file:" + of.Kind + "/" + of.Name
+		}
+	}
+	return withoutUnknownNames(report.Report{
+		APIVersion: report.APIVersion,
+		Kind:       report.PodReport,
+		Metadata:   report.Metadata{Namespace: pod.Namespace, Name: pod.Name},
+		ObservedAt: metav1.NewTime(c.At),
+		Answer:     answer,
+		Findings:   findings,
+		Gaps:       []report.Gap{specGap},
+	})
+}
+
+var specGap = report.Gap{Wanted: podsFile, Reason: "the input has only manifests", Costs: coverage.SpecUnchecked, Fix: "run the command against the cluster"}
+
+// manifests adds the rows of the pods and workloads that are only specs, and reports whether the input has any.
+func (c *scanner) manifests() bool {
+	templates, errs := c.s.Templates()
+	pods, _ := c.s.Pods()
+	for i := range pods {
+		if c.s.IsManifest(&pods[i]) {
+			templates = append(templates, pods[i])
+		}
+	}
+	for _, err := range errs {
+		c.gaps.AddText("manifests", err.Error(), "the checks of that workload", "")
+		c.out.Pods.AtLeast = true
+	}
+	for i := range templates {
+		pod := &templates[i]
+		if selectsManifest(*c.scope.Pods, pod) {
+			c.out.Manifests++
+			of := manifestSubject(pod)
+			c.judged = append(c.judged, scan.Judged{Report: manifestReport(c.s, pod, c.options), Of: of, Owner: c.ownerOf(pod.Labels, pod.Namespace)})
+		}
+	}
+	if len(templates) > 0 {
+		c.gaps.Add(specGap)
+	}
+	return len(templates)+len(errs) > 0
+}
