@@ -148,7 +148,7 @@ func (o *ExplainPodOptions) runSelection(ctx context.Context) (err error) {
 	o.cluster.connect(reports)
 	list := report.NewList(report.PodReport, reports)
 	list.Selection = &report.Selection{
-		Of: found.Of, Pods: len(pods), Explained: len(reports),
+		Of: found.Of, Pods: max(len(pods), len(manifests)), Explained: len(reports),
 		Refused: found.Refused,
 		// What is read live is all of it.
 		Partial:      o.from != "" && found.Partial,

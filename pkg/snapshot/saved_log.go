@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"bytes"
 	"regexp"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/fragment"
@@ -33,7 +34,7 @@ func (b *Builder) AddLog(data []byte, node string) (string, error) {
 		return "", nil
 	}
 	for _, host := range [][][]byte{byKubelet, byKernel, nodeAttribute.FindSubmatch(start)} {
-		if host != nil && isElement(string(host[1])) {
+		if host != nil && isElement(string(host[1])) && len(bytes.Trim(host[1], ".-")) > 0 {
 			node = string(host[1])
 			break
 		}

@@ -31,7 +31,7 @@ func isOtherWorkload(item objectstream.Item) bool {
 func HasOnlySpec(pod *corev1.Pod) bool {
 	status := &pod.Status
 	statuses := len(status.Conditions) + len(status.ContainerStatuses) + len(status.InitContainerStatuses)
-	created := pod.UID != "" || !pod.CreationTimestamp.IsZero()
+	created := pod.UID != "" || !pod.CreationTimestamp.IsZero() || status.StartTime != nil
 	return !created && status.Phase == "" && statuses == 0
 }
 

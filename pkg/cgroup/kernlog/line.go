@@ -146,8 +146,8 @@ func splitPrefixed(line []byte) (head, []byte) {
 	return head{}, line
 }
 
-// isHostName is false for what people write in place of one, such as ** or <host>.
+// isHostName is false for what people write in place of one, such as **, ... or <host>.
 func isHostName(word []byte) bool {
 	const hostBytes = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-"
-	return len(word) > 0 && len(bytes.Trim(word, hostBytes)) == 0
+	return len(bytes.Trim(word, ".-")) > 0 && len(bytes.Trim(word, hostBytes)) == 0
 }

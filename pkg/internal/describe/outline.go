@@ -216,7 +216,8 @@ func (o *outline) beginsContainer(l line) bool {
 		return false
 	}
 	if len(o.rest) > 1 && slices.Contains(containerKeys, o.rest[1].key) {
-		return true
+		// Otherwise it may be a word that introduces the paste, such as "error:".
+		return o.inContainers() || l.indent > 0 || slices.Contains(containerKeys[:2], o.rest[1].key)
 	}
 	return o.inContainers() && (len(o.rest) == 1 || fragment.IsElision(o.rest[1].text))
 }

@@ -27,6 +27,8 @@ type paste struct {
 	fragments fragment.Set
 	described []string
 	log       []byte
+	// lines are the other blocks that have a known message or row.
+	lines []string
 	// unknown are the first lines of the blocks that are neither prose nor anything above.
 	unknown []int
 }
@@ -55,7 +57,7 @@ func readPaste(data []byte, name string, at time.Time) (*snapshot.Snapshot, Summ
 	}
 	p := &paste{name: name}
 	p.sort(blocks)
-	rebuilt := len(p.described)+len(p.fragments.Pods)+len(p.fragments.Nodes) > 0
+	rebuilt := len(p.lines)+len(p.described)+len(p.fragments.Pods)+len(p.fragments.Nodes) > 0
 	unwrapped := p.log
 	switch {
 	case rebuilt, len(p.objects) > 0 && len(p.log) > 0:
@@ -103,6 +105,9 @@ func (p *paste) sort(blocks []unwrap.Block) {
 		}
 		if !taken {
 			run = append(run, b)
+		}
+		if !taken && !snapshot.IsLog(b.Text) && fragment.HasLines(string(b.Text)) {
+			p.lines = append(p.lines, string(b.Text))
 		}
 	}
 	p.takeText(run)
@@ -163,6 +168,7 @@ func (p *paste) takeText(run []unwrap.Block) {
 		}
 	case snapshot.IsLog(text):
 		p.log = append(p.log, text...)
+	case fragment.HasLines(string(text)):
 	case slices.ContainsFunc(run, func(b unwrap.Block) bool { return !b.Prose && !isMarkdown().Match(b.Text) }):
 		p.unknown = append(p.unknown, run[0].Line)
 	}
@@ -185,10 +191,13 @@ func (p *paste) notes() []string {
 func (p *paste) build(at time.Time) (*snapshot.Snapshot, Summary, error) {
 	r := newReading()
 	r.summary.Layout, r.summary.Notes = snapshot.PastedText, p.notes()
-	if len(p.objects)+len(p.log)+len(p.fragments.Pods)+len(p.fragments.Nodes) == 0 {
+	if len(p.described) > 0 && len(p.objects)+len(p.log)+len(p.fragments.Pods)+len(p.fragments.Nodes) == 0 {
 		r.summary.Layout = describeLayout
 	}
 	found := describe.Parse(&p.fragments, at, p.described...)
+	if !slices.ContainsFunc(slices.Concat(p.pods, found.Pods), showsStatus) {
+		p.fragments.AddLines(strings.Join(p.lines, ""))
+	}
 	p.dropLooseResources()
 	if len(p.objects)+len(p.log)+len(found.Pods)+len(found.Nodes) == 0 {
 		return nil, Summary{}, errNothingDescribed(found)
@@ -220,6 +229,10 @@ func (p *paste) build(at time.Time) (*snapshot.Snapshot, Summary, error) {
 		}
 	}
 	return r.build()
+}
+
+func showsStatus(pod corev1.Pod) bool {
+	return len(pod.Status.ContainerStatuses)+len(pod.Status.InitContainerStatuses)+len(pod.Status.Conditions) > 0 || pod.Status.Reason != ""
 }
 
 // dropLooseResources leaves out requests and limits that belong to nothing, if the text has more to answer from.
@@ -257,7 +270,7 @@ func (p *paste) addLog(r *reading) error {
 	const otherNode = "<unknown-host>"
 	node, err := r.builder.AddLog(p.log, cmp.Or(podsNode, otherNode))
 	r.nodeFiles++
-	if !slices.ContainsFunc(pods, func(pod corev1.Pod) bool { return pod.Spec.NodeName == node }) {
+	if len(pods) > 0 && !slices.ContainsFunc(pods, func(pod corev1.Pod) bool { return pod.Spec.NodeName == node }) {
 		r.summary.Notes = append(r.summary.Notes, "nothing shows that the log is from the node of a pod; explain node or scan answers from it")
 	}
 	return err

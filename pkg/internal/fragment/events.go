@@ -20,7 +20,6 @@ func podOfEvents(meta metav1.ObjectMeta, events []corev1.Event) corev1.Pod {
 
 var (
 	rejections     = []string{"TopologyAffinityError", "SMTAlignmentError", "UnexpectedAdmissionError", "NodeAffinity"}
-	sandboxErrors  = []string{"FailedCreatePodSandBox", "FailedMount", "FailedAttachVolume"}
 	eventContainer = lazyregexp.New(`(?:failed container|^Container|^Created container:?|^Started container:?|^Stopping container|\{) ?([a-z0-9][a-z0-9-]*)(?: in pod | failed | was using |\}|$)`)
 )
 
@@ -33,11 +32,22 @@ func CompleteStatus(pod *corev1.Pod, events []corev1.Event) {
 	if pod.Status.Phase != "" || len(pod.Status.ContainerStatuses)+len(pod.Status.InitContainerStatuses) > 0 {
 		return
 	}
+	if i := slices.IndexFunc(events, endsPod); i >= 0 { // later events are those of the kubelet cleaning up
+		events = events[:i+1]
+	}
 	for _, e := range slices.Backward(events) {
 		if implyStatus(pod, e) {
 			return
 		}
 	}
+}
+
+// endsPod reports whether the kubelet evicted or rejected the pod.
+func endsPod(e corev1.Event) bool {
+	if e.Reason == "Evicted" {
+		return !strings.HasPrefix(e.Message, "Evicted pod") // as Karpenter writes
+	}
+	return slices.Contains(rejections, e.Reason) || strings.HasPrefix(e.Reason, "OutOf")
 }
 
 func implyStatus(pod *corev1.Pod, e corev1.Event) bool {
@@ -50,14 +60,14 @@ func implyStatus(pod *corev1.Pod, e corev1.Event) bool {
 		}
 	}
 	switch {
-	case e.Reason == "Evicted" && e.Message != "Evicted pod" && !strings.HasPrefix(e.Message, "Evicted pod:"): // the latter are Karpenter's
+	case endsPod(e) && e.Reason == "Evicted":
 		status.Phase, status.Reason, status.Message = corev1.PodFailed, e.Reason, e.Message
-	case slices.Contains(rejections, e.Reason), strings.HasPrefix(e.Reason, "OutOf"):
+	case endsPod(e):
 		status.Phase, status.Reason, status.Message = corev1.PodFailed, e.Reason, "Pod was rejected: "+e.Message
 	case e.Reason == "FailedScheduling":
 		status.Phase, pod.Spec.NodeName = corev1.PodPending, ""
 		status.Conditions = []corev1.PodCondition{{Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Reason: corev1.PodReasonUnschedulable, Message: e.Message}}
-	case slices.Contains(sandboxErrors, e.Reason):
+	case e.Reason == "FailedCreatePodSandBox":
 		status.Phase = corev1.PodPending
 		waiting("ContainerCreating")
 	case e.Reason == "BackOff" && strings.HasPrefix(e.Message, "Back-off restarting"):

@@ -144,6 +144,12 @@ func (p *parts) take(key string, o object) bool {
 		}
 	case isObject(o["lastState"]) || isObject(o["state"]):
 		p.statuses[list] = append(p.statuses[list], withCutEnd(o))
+		for _, spec := range []string{"containers", "spec"} { // lines were left out between the spec and the status
+			p.find(spec, o[spec])
+			if before, _ := o[cutKey].(object); before != nil {
+				p.find(spec, before[spec])
+			}
+		}
 	case isObject(o["terminated"]) || isObject(o["waiting"]):
 		p.statuses[list] = append(p.statuses[list], object{stateField(key, o): o})
 	case has(o, "exitCode") || slices.Contains(endReasons, reason):
@@ -174,8 +180,8 @@ func stateField(key string, state object) string {
 
 // withCutEnd restores lastState in a status that begins inside it. kubectl prints it before state.
 func withCutEnd(status object) object {
-	cut, _ := status["_"].(object)
-	if inner, nested := cut["_"].(object); nested {
+	cut, _ := status[cutKey].(object)
+	if inner, nested := cut[cutKey].(object); nested {
 		cut = object{"terminated": inner}
 	} else if has(cut, "reason") {
 		cut = object{"terminated": cut}

@@ -18,6 +18,9 @@ var (
 	jsonMember = lazyregexp.New(`^\s*(?:[\]}],?\s*)*(?:\{|"[\w./-]+":|\w+: [{\[]\s*\n)`)
 )
 
+// cutKey is the key that is added for one that was cut off.
+const cutKey = "_"
+
 // IsYAML reports whether a text has a key of a pod's status, its resources or an event, in YAML or JSON.
 func IsYAML(text string) bool { return knownKey().MatchString(text) }
 

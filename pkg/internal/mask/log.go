@@ -26,8 +26,15 @@ func appendLine(out, line []byte) []byte {
 	if before, parameters, ok := strings.Cut(text, "ommand line: "); ok {
 		text = before + "ommand line: " + KernelParameters(parameters)
 	}
-	return append(append(out, maskRandom(Text(text))...), end...)
+	text = Text(text)
+	if masked := maskRandom(text); masked != text {
+		head := journalHead().FindString(text) // a host's name can look random, and identifies the log's node
+		text = head + maskRandom(text[len(head):])
+	}
+	return append(append(out, text...), end...)
 }
+
+var journalHead = lazyregexp.New(`^.{0,60}?[0-9]{2}:[0-9]{2}\S* (?:[A-Z]{3,5} )?\S+ \S+: `)
 
 // LogReader is [Log] for a stream. A line of more than 64 KiB is masked in parts.
 func LogReader(r io.Reader) io.Reader { return &logReader{in: bufio.NewReaderSize(r, 64<<10)} }

@@ -159,3 +159,10 @@ func TestMessageKeepsBothEnds(t *testing.T) {
 		t.Errorf("masked again: %s", again)
 	}
 }
+
+func TestLogKeepsItsHost(t *testing.T) {
+	const head = "Jan  5 02:12:02 iZbp1a2b3c4d5e6f7g8h9iZ kubelet[7]: "
+	if got := string(Log([]byte(head + "bad aB3dE5gH7jK9mN1pQ2sT\n"))); got != head+"bad xxxxx\n" {
+		t.Error(got)
+	}
+}

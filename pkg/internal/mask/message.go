@@ -87,7 +87,7 @@ func maskRun(run string) string {
 }
 
 func isRandomWord(word string, inName bool) bool {
-	const minSingleCase, minDigits = 24, 2
+	const minSingleCase, minDigits = 26, 2
 	s := shapeOf(word)
 	switch {
 	case s.lower > 0 && s.upper > 0:

@@ -239,5 +239,5 @@ func isPrompt(lines []string) bool {
 	if line[0] == '#' {
 		return rootPrompt().MatchString(line) && len(lines) > 1 && beginsObject().MatchString(lines[1])
 	}
-	return prompt().MatchString(line)
+	return prompt().MatchString(strings.Trim(line, "`"))
 }

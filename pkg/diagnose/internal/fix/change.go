@@ -170,12 +170,12 @@ func (p plan) remedy() report.Remedy {
 // plan finds the place that the pod's spec comes from.
 func (in intent) plan() plan {
 	c := in.pod
-	switch {
+	switch unseen := in.unseen(); {
 	case c.IsManifest():
 		return plan{summary: in.setIn("the manifest"), unchecked: notChecked(report.NotSimulated, "The input has no cluster to check the change against.")}
-	case c.Unseen(fragment.Owner):
-		return plan{summary: in.summary, unchecked: notChecked(report.NotSimulated, "The input does not show the pod's owner."),
-			cautions: report.Warn(report.CautionPrecondition, "There is no command, because the input does not show the pod's owner.")}
+	case unseen != "":
+		return plan{summary: in.summary, unchecked: notChecked(report.NotSimulated, "The input does not show %s.", unseen),
+			cautions: report.Warn(report.CautionPrecondition, "There is no command, because the input does not show "+unseen+".")}
 	case in.want.Empty():
 		return in.unchanged()
 	}
@@ -214,6 +214,19 @@ func (in intent) plan() plan {
 		return in.job(o)
 	}
 	return in.template(o)
+}
+
+// unseen names what a command depends on, or would overwrite, and a fragment does not show.
+func (in intent) unseen() string {
+	switch c, container := in.pod, in.want.Container; {
+	case c.Unseen(fragment.Owner):
+		return "the pod's owner"
+	case c.Unseen(fragment.Limits(container)), c.Unseen(fragment.Requests(container)):
+		return "all of the container's resources"
+	case len(in.want.Env) > 0 && c.Unseen(fragment.Settings(container)):
+		return "the container's environment"
+	}
+	return ""
 }
 
 // setIn is the summary of a fix that has no command.

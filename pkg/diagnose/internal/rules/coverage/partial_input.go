@@ -24,6 +24,10 @@ func SpecOnly(c *facts.Pod) report.Finding {
 	}
 	f.Reason, f.Title, f.Headline = "SpecOnly", check.TitlePartlyChecked, "no problem in the spec; nothing that runs was checked"
 	f.Figures = []report.Figure{{Name: "checked", Text: SpecChecks}}
+	if !slices.ContainsFunc(c.Containers(), func(k facts.Container) bool { return !c.Unseen(fragment.Limits(k.Name)) }) {
+		f.Summary = "The input shows neither the pod's status nor a memory limit."
+		f.Reason, f.Title, f.Headline, f.Figures = check.ReasonNotChecked, "", "the input shows neither its status nor a memory limit", nil
+	}
 	if text := limitsText(c); text != "" {
 		f.Figures = append(f.Figures, report.Figure{Name: "limits", Text: text})
 	}

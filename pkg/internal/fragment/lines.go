@@ -1,0 +1,71 @@
+package fragment
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
+)
+
+// messages are those of the kubelet and the scheduler that imply their reason. People quote them alone.
+var messages = []struct {
+	pattern lazyregexp.Regexp
+	reason  string
+}{
+	{lazyregexp.New(`The node was low on resource: [a-z-]+\..*|(?:Pod ephemeral local storage usage|Usage of EmptyDir volume "[^"]+") exceeds the .*`), "Evicted"},
+	{lazyregexp.New(`SMT Alignment Error: .*`), "SMTAlignmentError"},
+	{lazyregexp.New(`Resources cannot be allocated with Topology locality`), "TopologyAffinityError"},
+	{lazyregexp.New(`Node didn't have enough resource: (\S+), requested: .*`), "OutOf$1"},
+	{lazyregexp.New(`\b0/[0-9]+ nodes are available: .*`), "FailedScheduling"},
+}
+
+// killedRow is a row of kubectl get pods.
+var killedRow = lazyregexp.New(`(?m)^[ \t]*(?:([a-z0-9-]+)[ \t]+)?([a-z0-9][a-z0-9.-]*)[ \t]+[0-9]+/[0-9]+[ \t]+OOMKilled[ \t]+([0-9]{1,9})\b`)
+
+// HasLines reports whether [Set.AddLines] finds anything in a text.
+func HasLines(text string) bool {
+	for _, m := range messages {
+		if m.pattern().MatchString(text) {
+			return true
+		}
+	}
+	return killedRow().MatchString(text)
+}
+
+// AddLines adds what single lines say: a row of kubectl get pods with the status OOMKilled, or else a message without its event.
+// It is for a text that shows no other status, because such a line usually repeats one.
+func (s *Set) AddLines(text string) {
+	rows := killedRow().FindAllStringSubmatch(text, maxParts)
+	for _, row := range rows {
+		restarts, _ := strconv.ParseInt(row[3], 10, 32) // nine digits fit
+		s.addKill(row[1], row[2], int32(restarts))
+	}
+	for _, m := range messages {
+		if at := m.pattern().FindStringSubmatchIndex(text); at != nil && len(rows) == 0 {
+			event := corev1.Event{Reason: string(m.pattern().ExpandString(nil, m.reason, text, at)), Message: strings.TrimRight(text[at[0]:at[1]], "*`\"' ")}
+			s.AddPod(podOfEvents(metav1.ObjectMeta{}, []corev1.Event{event}), nil)
+		}
+	}
+}
+
+// addKill does not show which container was killed, so the status is that of an unknown one. kubectl get -w has many rows for a pod.
+func (s *Set) addKill(namespace, name string, restarts int32) {
+	i := slices.IndexFunc(s.Pods, func(p corev1.Pod) bool { return p.Name == name })
+	if i < 0 {
+		i = len(s.Pods)
+		s.AddPod(podOfEvents(metav1.ObjectMeta{Namespace: namespace, Name: name}, nil), nil)
+	}
+	pod := &s.Pods[i]
+	if !slices.ContainsFunc(pod.Spec.Containers, func(c corev1.Container) bool { return c.Name == Unknown }) {
+		AddUnseenContainer(pod, Unknown)
+	}
+	end := &corev1.ContainerStateTerminated{Reason: "OOMKilled"}
+	CompleteEnd(pod, Unknown, end, false)
+	pod.Spec.NodeName = cmp.Or(pod.Spec.NodeName, Unknown)
+	pod.Status.ContainerStatuses = []corev1.ContainerStatus{{Name: Unknown, RestartCount: restarts, State: corev1.ContainerState{Terminated: end}}}
+}
