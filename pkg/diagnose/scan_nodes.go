@@ -11,6 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/scan"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
@@ -105,7 +106,7 @@ func (c *scanner) node(node *corev1.Node) {
 	if len(found) == 0 {
 		return
 	}
-	if _, err := c.s.Pods(); err != nil { // what is otherwise a note beside the pods' own rows is all that is known of them
+	if c.lacksPodsOf(node.Name) { // what is otherwise a note beside the pods' own rows is all that is known of them
 		for i := range found {
 			if f := &found[i]; f.Severity == report.Info && f.Plays() == report.RoleCause && f.Code.Group() == report.GroupMemory {
 				f.Severity = report.Warning
@@ -158,4 +159,13 @@ func (c *scanner) pools() (names []string) {
 		c.judged = append(c.judged, scan.Judged{Report: r, Pool: name})
 	}
 	return names
+}
+
+// lacksPodsOf reports whether the input has no list of pods, or is a pasted text without a pod of this node.
+func (c *scanner) lacksPodsOf(node string) bool {
+	pods, err := c.s.Pods()
+	if err != nil || c.s.Manifest().Tool != snapshot.PastedText {
+		return err != nil
+	}
+	return !slices.ContainsFunc(pods, func(p corev1.Pod) bool { return p.Spec.NodeName == node })
 }

@@ -284,10 +284,20 @@ func (o *outline) beginsState(l line) bool {
 }
 
 func (o *outline) isSection(l line) bool {
+	if o.isUnindentedEntry(l) {
+		return false
+	}
 	if slices.Contains(podKeys, l.key) || slices.Contains(nodeKeys, l.key) {
 		return true
 	}
 	return slices.Contains(o.sections, "Name") && otherKey.MatchString(l.key) && l.indent == o.section.indent && o.container == nil
+}
+
+// isUnindentedEntry reports whether a line that has the key of a section is an entry of the open one.
+func (o *outline) isUnindentedEntry(l line) bool {
+	beginsObject := len(o.rest) > 1 && slices.Contains([]string{"Namespace", "Roles"}, o.rest[1].key)
+	isVolumeSource := o.section.key == "Volumes" && l.key == "Name" && !beginsObject
+	return isVolumeSource || (o.section.key == "IPs" && l.key == "IP")
 }
 
 func (o *outline) addSection(l line) {

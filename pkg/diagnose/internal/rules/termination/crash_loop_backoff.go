@@ -14,6 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/exits"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/nodepressure"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
+	"github.com/noderes/kubectl-noderes/pkg/internal/fragment"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -78,6 +79,9 @@ func backOffDue(c *facts.Pod, k facts.Container, rule kubeletconfig.RestartBackO
 // backOffTimes words the delay, its rule and the next start.
 func backOffTimes(c *facts.Pod, f *report.Finding, k facts.Container, rule kubeletconfig.RestartBackOff, delay time.Duration, said bool, end *corev1.ContainerStateTerminated) {
 	restarts := check.Plural(int64(k.Status.RestartCount), "restart")
+	if c.Unseen(fragment.Restarts(k.Name)) {
+		restarts = "an unknown number of restarts"
+	}
 	if ranBefore(c, k) {
 		f.Reason, f.ShortFix = "InitContainerRerun", "recreate the pod"
 		f.Headline = "a completed init container is rerun while the app containers are running"
