@@ -290,7 +290,9 @@ func (o *outline) isSection(l line) bool {
 	if slices.Contains(podKeys, l.key) || slices.Contains(nodeKeys, l.key) {
 		return true
 	}
-	return slices.Contains(o.sections, "Name") && otherKey.MatchString(l.key) && l.indent == o.section.indent && o.container == nil
+	const maxSections = 100
+	inWholeObject := len(o.sections) < maxSections && slices.Contains(o.sections, "Name") && o.container == nil
+	return inWholeObject && otherKey.MatchString(l.key) && l.indent == o.section.indent
 }
 
 // isUnindentedEntry reports whether a line that has the key of a section is an entry of the open one.

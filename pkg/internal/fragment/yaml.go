@@ -3,6 +3,7 @@ package fragment
 import (
 	"encoding/json"
 	"errors"
+	"slices"
 	"strings"
 
 	"sigs.k8s.io/yaml"
@@ -112,9 +113,10 @@ func withFirstIndented(lines []string) []string {
 
 // balanced adds the brackets that a part of a JSON text lacks at either end.
 func balanced(text string) string {
+	const maxAdded = 1 << 10 // the parser rejects what is left
 	var open []byte
 	before, inString := "", false
-	for i := 0; i < len(text); i++ {
+	for i := 0; i < len(text) && len(before) < maxAdded; i++ {
 		switch c := text[i]; {
 		case inString && c == '\\':
 			i++
@@ -133,9 +135,8 @@ func balanced(text string) string {
 		}
 	}
 	text = before + strings.TrimRight(strings.TrimSpace(text), ",")
-	for i := len(open) - 1; i >= 0; i-- {
-		text += string(open[i] + 2) // in ASCII, the closing bracket
-	}
+	slices.Reverse(open)
+	text += strings.NewReplacer("{", "}", "[", "]").Replace(string(open))
 	if strings.HasPrefix(text, "{") {
 		return "[" + text + "]"
 	}
