@@ -74,7 +74,7 @@ func Scanned(s report.Scan) string {
 	}
 	what := "No problems found"
 	switch n := len(s.Rows); {
-	case n == 0 && s.Manifests > 0 && s.Pods.Total+s.Filtered == 0 && !s.Pods.AtLeast:
+	case n+s.Pods.Total+s.Filtered == 0 && s.Manifests > 0 && !s.Pods.AtLeast:
 		what = "No problems found in " + countOf(s.Manifests, "pod spec")
 	case n == 0 && s.Pods.Total+s.Nodes.Total+s.Manifests == 0:
 		what = "Nothing to scan"

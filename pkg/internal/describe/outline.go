@@ -184,7 +184,8 @@ func (o *outline) isEvent(l line) bool {
 	}
 	// A message can have several lines.
 	beginsOther := nameLine.MatchString(l.text) || stateLine.MatchString(l.text)
-	return o.section.key == "Events" && !beginsOther && !o.beginsContainer(l) && !slices.Contains(containerKeys, l.key)
+	ofContainer := o.beginsContainer(l) || slices.Contains(containerKeys, l.key)
+	return o.section.key == "Events" && !beginsOther && !ofContainer
 }
 
 func (o *outline) addEvent(l line) {

@@ -48,9 +48,11 @@ func (o *object) markContainer(name string, c section, goesOn bool) {
 		}
 	}
 	mark(fragment.Limits(name), c.showsAmounts("Limits", goesOn))
-	mark(fragment.Requests(name), c.showsAmounts("Requests", goesOn) || (c.has("Limits") && goesOn && c[len(c)-1].key != cutKey))
+	showsEnvironment := c.has("Mounts") || (goesOn && c.has("Environment"))
+	endsWhole := goesOn && !c.has(cutKey)
+	mark(fragment.Requests(name), c.showsAmounts("Requests", goesOn) || (c.has("Limits") && endsWhole))
 	mark(fragment.Restarts(name), c.has("Restart Count") || !(c.has("State") || c.has("Last State")))
-	mark(fragment.Settings(name), !c.has(cutKey) && (c.has("Mounts") || (goesOn && c.has("Environment"))))
+	mark(fragment.Settings(name), !c.has(cutKey) && showsEnvironment)
 }
 
 // markPod records what the text does not show of a pod itself.

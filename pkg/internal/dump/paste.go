@@ -45,7 +45,8 @@ func readPaste(data []byte, name string, at time.Time) (*snapshot.Snapshot, Summ
 	s, summary, err := readUnaltered(bytes.NewReader(data), name)
 	text, notText := unwrap.Decode(data)
 	isPage := htmlPage().Match(text) || bytes.Contains(text, []byte(snapshot.PageLink))
-	if notText != nil || isPage || (err == nil && isWhole(s) && !unwrap.Misleading(text)) {
+	isValid := err == nil && isWhole(s) && !unwrap.Misleading(text)
+	if notText != nil || isPage || isValid {
 		return s, summary, err
 	}
 	blocks := unwrap.Blocks(text)
@@ -66,7 +67,7 @@ func readPaste(data []byte, name string, at time.Time) (*snapshot.Snapshot, Summ
 		unwrapped = bytes.Join(p.objects, []byte("---\n"))
 	case len(p.log) == 0 && len(p.fragments.Dropped) > 0:
 		return nil, Summary{}, errNothingDescribed(describe.Result{Set: &p.fragments})
-	case len(p.log) == 0 && errors.Is(err, snapshot.ErrNoBundleInPage) && len(blocks) > 0 && bytes.Contains(text, []byte("<details")):
+	case len(p.log) == 0 && errors.Is(err, snapshot.ErrNoBundleInPage) && bytes.Contains(text, []byte("<details")):
 		return nil, Summary{}, fmt.Errorf("%w: %w", ErrUnknown, snapshot.ErrNoObjects)
 	}
 	if len(unwrapped) > 0 && !isSameText(unwrapped, text) {

@@ -60,7 +60,7 @@ func valueOf(text string, start, end int) (from, to int) {
 	from = len(text) - len(value) + len(opening)
 	to = from + valueLength(text[from:], opening)
 
-	if opening == "" && closing == "" && separator != " " && beginsLine(before) {
+	if unquoted := opening == "" && closing == ""; unquoted && separator != " " && beginsLine(before) {
 		to = from + lineValueLength(text[from:], to-from)
 	}
 
@@ -115,9 +115,9 @@ func isOrdinaryWord(word string, afterProse bool) bool {
 		return !looksGenerated(word)
 	}
 	word = strings.ToLower(word)
-	participle := strings.HasSuffix(word, "ed") || strings.HasSuffix(word, "ing")
 	onlyLetters := strings.Trim(word, smallLetters) == ""
-	return word == "" || slices.Contains(predicates, word) || (participle && onlyLetters)
+	participle := onlyLetters && (strings.HasSuffix(word, "ed") || strings.HasSuffix(word, "ing"))
+	return word == "" || slices.Contains(predicates, word) || participle
 }
 
 // beginsLine reports whether what follows a text is the key of a line in a file of settings or in the output of env.
