@@ -50,6 +50,7 @@ var collectedKinds = map[string]any{
 	"jobs": batchv1.Job{}, "cronjobs": batchv1.CronJob{}, rulesReviews: authorizationv1.SelfSubjectRulesReview{},
 	NodePools: karpenter.NodePool{}, "nodeclaims.karpenter.sh": karpenter.NodeClaim{}, provisioners: provisioner{}, ec2NodeClasses: provisioner{},
 	resourceClaims: resourcev1.ResourceClaim{}, resourceSlices: resourcev1.ResourceSlice{}, deviceClasses: resourcev1.DeviceClass{},
+	"configmaps": corev1.ConfigMap{}, vpas: provisioner{},
 	"horizontalpodautoscalers": autoscalingv2.HorizontalPodAutoscaler{}, "controllerrevisions": controllerRevision{}, "replicationcontrollers": corev1.ReplicationController{},
 }
 
@@ -211,7 +212,7 @@ func TestAllowlistNamesExist(t *testing.T) {
 			if word[0] == '+' {
 				name = word[1:]
 			}
-			if words[name] == nil && !slices.Contains([]string{"", "mask", "annotations", "sizing", "env", "sizing-env", "path", "empty", "stock", "topology", "writers"}, name) {
+			if words[name] == nil && !slices.Contains([]string{"", "mask", "annotations", "sizing", "sizing-args", "settings", "env", "sizing-env", "path", "empty", "stock", "topology", "writers"}, name) {
 				t.Errorf("%s: %s", section, word)
 			}
 		}

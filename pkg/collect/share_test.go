@@ -22,7 +22,7 @@ func TestWriteRedacted(t *testing.T) {
 		"notes/hidden.txt":                                    file("hidden"),
 		"cluster/pods.json":                                   file(pods),
 		"cluster/secrets.json":                                file(`{"items":[{"data":{"key":"hidden"}}]}`),
-		"cluster/configmaps.yaml":                             file("hidden: true"),
+		"cluster/services.yaml":                               file("hidden: true"),
 		"cluster/deployments.yaml":                            file("kind: Deployment\napiVersion: apps/v1\nmetadata: {name: web}\nspec: {template: {spec: {containers: [{name: app, args: [hidden]}]}}}\n"),
 		"nodes/n1/configz.json":                               file(`{"kubeletconfig":{"staticPodURLHeader":{"Authorization":["hidden"]},"maxPods":7}}`),
 		"nodes/n1/root/proc/12/environ":                       file("KEY=hidden"),

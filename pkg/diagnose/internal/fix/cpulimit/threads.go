@@ -189,7 +189,8 @@ func (r Threads) smoothing(atOnce int, limit float64) []report.Remedy {
 	if !known || !s.Exceeds(fits) {
 		return nil
 	}
-	return []report.Remedy{setting.Fit(s, fits).Instead("For shorter stalls at the present limit")}
+	// It does not end the throttling, so it has no command.
+	return []report.Remedy{report.Instead("For shorter stalls at the present limit, " + setting.Fit(s, fits).Clause() + ".")}
 }
 
 // JavaNote says how an older JVM counts CPUs in a container without a limit, "" if that is no concern. Until 8u352, 11.0.17 and

@@ -22,7 +22,8 @@ func (u full) heapFills() bool {
 		return true
 	}
 	// A name that the table does not know is no evidence against a runtime that the pod spec or the log shows.
-	renamed := u.processes[0].Runtime == "" && u.Basis > profile.ByImage
+	// An init container may only share the variables of the main one.
+	renamed := u.processes[0].Runtime == "" && u.Basis > profile.ByImage && !u.Container.Init
 	return renamed || u.Runtime.Name == program.Go || u.Basis == profile.ByProcess
 }
 
