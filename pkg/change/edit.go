@@ -30,6 +30,8 @@ type Edit struct {
 	Patch json.RawMessage `json:"patch,omitempty"`
 	// AsMerge is the merge patch with the same effect as a TypeJSON patch, if the object was read.
 	AsMerge json.RawMessage `json:"-"`
+	// Opaque marks a JSON patch of a list that a snapshot keeps only in part, so that it cannot be applied to one.
+	Opaque bool `json:"-"`
 }
 
 // Op is one operation of a JSON patch (RFC 6902).

@@ -50,7 +50,7 @@ func (e Edit) changes(store Store) []FieldChange {
 	w := fieldWalker{edit: e, read: before != nil, exact: func(path []string, old any) bool { return store.Exact(source, path, old) }}
 	old, patch := decodeObject(before), decodeObject(e.Patch)
 	switch {
-	case e.Type == TypeDelete:
+	case e.Type == TypeDelete, e.Opaque:
 		return nil
 	case e.CopyOf != "": // the rest of the patch only makes the copy acceptable
 		w.out = append(w.out, FieldChange{Object: e.Object, Field: "name", Old: e.CopyOf, New: e.Name})

@@ -61,7 +61,7 @@ func resolved(s *snapshot.Snapshot, steps change.Steps) (change.Steps, error) {
 	for i := range steps {
 		steps[i].Edits = slices.Clone(steps[i].Edits)
 		for j, e := range steps[i].Edits {
-			if e.Type != change.TypeJSON || e.AsMerge != nil {
+			if e.Type != change.TypeJSON || e.AsMerge != nil || e.Opaque {
 				continue
 			}
 			if object, err := s.ObjectJSON(e.Object); err == nil {

@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	batchv1 "k8s.io/api/batch/v1"
@@ -26,6 +28,10 @@ func (t *trial) apply(ctx context.Context, f fix) (bool, error) {
 		t.notef("nothing to apply")
 		return false, nil
 	}
+	if err := t.editConfigMap(ctx, f.Settings); err != nil {
+		t.notef("the manual step failed: %v", err)
+		return false, ctx.Err()
+	}
 	if _, err := t.lab.shell(ctx, nil, f.script()); err != nil {
 		t.notef("the command failed: %v", err)
 		return false, ctx.Err()
@@ -44,10 +50,45 @@ func (t *trial) apply(ctx context.Context, f fix) (bool, error) {
 		t.notef("the pod was not replaced")
 		return false, ctx.Err()
 	}
-	if len(f.Settings) == 0 {
+	inImage := slices.DeleteFunc(slices.Clone(f.Settings), func(s setting) bool { return s.ByCommand || s.Source == fromConfigMap })
+	if len(inImage) == 0 {
 		return true, nil
 	}
-	return true, t.rebuild(ctx, f.Settings)
+	return true, t.rebuild(ctx, inImage)
+}
+
+const fromConfigMap = "configMap"
+
+// editConfigMap does the manual steps in the incident's ConfigMap.
+func (t *trial) editConfigMap(ctx context.Context, settings []setting) error {
+	if !slices.ContainsFunc(settings, func(s setting) bool { return s.Source == fromConfigMap }) {
+		return nil
+	}
+	configMaps := t.lab.client.CoreV1().ConfigMaps(namespace)
+	config, err := configMaps.Get(ctx, t.name, metav1.GetOptions{})
+	if err != nil {
+		return err
+	}
+	if err := replaceLines(config.Data, settings); err != nil {
+		return err
+	}
+	_, err = configMaps.Update(ctx, config, metav1.UpdateOptions{})
+	return err
+}
+
+// replaceLines puts each new text in place of the old one, which must be there as the fix quotes it.
+func replaceLines(data map[string]string, settings []setting) error {
+	for _, s := range settings {
+		if s.Source != fromConfigMap {
+			continue
+		}
+		_, key, _ := strings.Cut(s.In, "/")
+		if s.Old == "" || !strings.Contains(data[key], s.Old) {
+			return fmt.Errorf("key %q does not have %q", key, s.Old)
+		}
+		data[key] = strings.Replace(data[key], s.Old, s.Argument, 1)
+	}
+	return nil
 }
 
 func (t *trial) awaitReplacement(ctx context.Context) error {

@@ -52,7 +52,11 @@ type fix struct {
 }
 
 // A setting is a flag, variable or line that the user must change in the image.
-type setting struct{ Name, Value, Argument string }
+type setting struct {
+	Name, Value, Argument string
+	Source, In, Old       string
+	ByCommand             bool
+}
 
 func (r report) String() string {
 	return fmt.Sprintf("%s/%s (%s)", r.Answer.Code, r.Answer.Reason, cmp.Or(r.Answer.CauseConfidence, r.Answer.Confidence))
@@ -82,11 +86,11 @@ func (r report) sizingAdvice() []fix {
 
 var forFlag = regexp.MustCompile(`--for \w+`)
 
-var rollback = regexp.MustCompile(`^kubectl -n ` + namespace + ` rollout undo [a-z0-9/-]+ --to-revision=\d+$`)
+var rolloutCommand = regexp.MustCompile(`^kubectl -n ` + namespace + ` rollout (undo [a-z0-9/-]+ --to-revision=\d+|restart [a-z0-9/-]+)$`)
 
-// script is the command if it edits the cluster or rolls a workload back. Any other, such as ssh to the node's name, would reach beyond the lab and is never run.
+// script is the command if it edits the cluster or rolls a workload out. Any other, such as ssh to the node's name, would reach beyond the lab and is never run.
 func (f fix) script() string {
-	if len(f.Edits) == 0 && !rollback.MatchString(f.Command) {
+	if len(f.Edits) == 0 && !rolloutCommand.MatchString(f.Command) {
 		return ""
 	}
 	return f.Command

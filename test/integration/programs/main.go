@@ -17,7 +17,7 @@ import (
 )
 
 var (
-	names       = flag.String("incidents", "", "comma-separated names of incidents or sets (known, healthy, holdout, cases, fresh, kinds); the default is known,healthy")
+	names       = flag.String("incidents", "", "comma-separated names of incidents or sets (known, healthy, holdout, cases, fresh, kinds, placed); the default is known,healthy")
 	bundles     = flag.String("bundles", "", "directory for the bundle and the screen of every question")
 	record      = flag.Bool("record", false, "apply no fix; ask while the program runs, when it has failed, and in back-off")
 	check       = flag.Bool("check", false, "do not run the plugin; only check that each workload fails or works as its truth says")
@@ -79,8 +79,8 @@ func choose(list string) ([]incident, error) {
 	if list == "" {
 		list = "known,healthy"
 	}
-	sets := map[string][]incident{"known": known, "healthy": healthy, "holdout": holdout, "cases": cases, "fresh": fresh, "kinds": kinds}
-	for _, in := range slices.Concat(known, healthy, holdout, cases, fresh, kinds) {
+	sets := map[string][]incident{"known": known, "healthy": healthy, "holdout": holdout, "cases": cases, "fresh": fresh, "kinds": kinds, "placed": placed}
+	for _, in := range slices.Concat(known, healthy, holdout, cases, fresh, kinds, placed) {
 		sets[in.name] = []incident{in}
 	}
 	var chosen []incident

@@ -97,7 +97,7 @@ func TestTargets(t *testing.T) {
 
 func TestEveryIncidentHasItsTruth(t *testing.T) {
 	names := map[string]bool{}
-	for _, in := range slices.Concat(known, healthy, holdout, cases, fresh, kinds) {
+	for _, in := range slices.Concat(known, healthy, holdout, cases, fresh, kinds, placed) {
 		if names[in.name] || in.truth == "" || in.healthy != (in.cause == 0) || !in.healthy && evidenceOf[in.cause] == nil {
 			t.Errorf("%s: a repeated name, or no truth or cause", in.name)
 		}
@@ -105,5 +105,16 @@ func TestEveryIncidentHasItsTruth(t *testing.T) {
 		if in.cheapest == "" && !in.healthy && in.cause != growth && in.cause != probe {
 			t.Errorf("%s has no cheapest cure", in.name)
 		}
+	}
+}
+
+func TestReplaceLines(t *testing.T) {
+	data := map[string]string{"redis.conf": "hz 1\nmaxmemory 1gb\n"}
+	fix := []setting{{Source: fromConfigMap, In: "cache/redis.conf", Old: "maxmemory 1gb", Argument: "maxmemory 48mb"}}
+	if err := replaceLines(data, fix); err != nil || data["redis.conf"] != "hz 1\nmaxmemory 48mb\n" {
+		t.Errorf("%q, %v", data, err)
+	}
+	if replaceLines(data, fix) == nil {
+		t.Error("a line that is not there was replaced")
 	}
 }

@@ -62,6 +62,9 @@ type incident struct {
 	memory, cpu string // limits; the memory request equals its limit
 	cpuRequest  string // 50m unless set
 	env         map[string]string
+	podArgs     []string                     // the container's args; the entrypoint is then its command, and has them as "$@"
+	files       map[string]string            // a ConfigMap that is mounted at /etc/app
+	variables   map[string]string            // a ConfigMap that the container takes its environment from; not together with files
 	volume      *corev1.EmptyDirVolumeSource // mounted at /data
 	liveness    *corev1.Probe
 	readiness   *corev1.Probe
@@ -118,6 +121,7 @@ func (in incident) podSpec() corev1.PodSpec {
 		spec.Volumes = []corev1.Volume{{Name: "data", VolumeSource: corev1.VolumeSource{EmptyDir: in.volume}}}
 		app.VolumeMounts = []corev1.VolumeMount{{Name: "data", MountPath: "/data"}}
 	}
+	in.configure(&spec, &app)
 	spec.Containers = []corev1.Container{app}
 	if in.init {
 		spec.InitContainers = spec.Containers
@@ -134,6 +138,21 @@ func (in incident) podSpec() corev1.PodSpec {
 	return spec
 }
 
+// configure gives the container the settings that are in the pod spec or in its ConfigMap.
+func (in incident) configure(spec *corev1.PodSpec, app *corev1.Container) {
+	config := corev1.LocalObjectReference{Name: in.name}
+	if in.podArgs != nil {
+		app.Command, app.Args = []string{"/bin/sh", "-c", in.entrypoint.String(), "sh"}, in.podArgs
+	}
+	if in.variables != nil {
+		app.EnvFrom = []corev1.EnvFromSource{{ConfigMapRef: &corev1.ConfigMapEnvSource{LocalObjectReference: config}}}
+	}
+	if in.files != nil {
+		spec.Volumes = append(spec.Volumes, corev1.Volume{Name: "config", VolumeSource: corev1.VolumeSource{ConfigMap: &corev1.ConfigMapVolumeSource{LocalObjectReference: config}}})
+		app.VolumeMounts = append(app.VolumeMounts, corev1.VolumeMount{Name: "config", MountPath: "/etc/app"})
+	}
+}
+
 // deploy creates the workload, after its neighbor.
 func (l *lab) deploy(ctx context.Context, in incident) (err error) {
 	if in.neighbor != nil {
@@ -144,6 +163,14 @@ func (l *lab) deploy(ctx context.Context, in incident) (err error) {
 	labels := map[string]string{"app": in.name}
 	meta, selector := metav1.ObjectMeta{Name: in.name, Labels: labels}, &metav1.LabelSelector{MatchLabels: labels}
 	template := corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}, Spec: in.podSpec()}
+	for _, data := range []map[string]string{in.files, in.variables} {
+		if data == nil {
+			continue
+		}
+		if _, err := l.client.CoreV1().ConfigMaps(namespace).Create(ctx, &corev1.ConfigMap{ObjectMeta: meta, Data: data}, metav1.CreateOptions{}); err != nil {
+			return err
+		}
+	}
 	switch in.kind {
 	case deployment:
 		_, err = l.client.AppsV1().Deployments(namespace).Create(ctx,
@@ -200,6 +227,7 @@ func (l *lab) remove(ctx context.Context, in incident) error {
 		l.client.AppsV1().StatefulSets(namespace).DeleteCollection(ctx, cascade, in.selector()),
 		l.client.BatchV1().CronJobs(namespace).DeleteCollection(ctx, cascade, in.selector()),
 		l.client.BatchV1().Jobs(namespace).DeleteCollection(ctx, cascade, in.selector()),
+		l.client.CoreV1().ConfigMaps(namespace).DeleteCollection(ctx, cascade, in.selector()),
 		until(ctx, func(ctx context.Context) (bool, error) {
 			pods, err := l.client.CoreV1().Pods(namespace).List(ctx, in.selector())
 			return err == nil && len(pods.Items) == 0, nil

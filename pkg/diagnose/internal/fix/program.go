@@ -42,8 +42,11 @@ func SetArguments(c *facts.Pod, container, summary string, arguments []Argument)
 		forward = append(forward, change.Op{Op: "test", Path: at, Value: a.Old}, change.Op{Op: "replace", Path: at, Value: a.New})
 		back = append(back, change.Op{Op: "test", Path: at, Value: a.New}, change.Op{Op: "replace", Path: at, Value: a.Old})
 	}
-	// The steps have no edits: a snapshot lacks the other arguments, so it can neither apply the patch nor turn it into a merge patch.
-	patch := func(ops []change.Op) change.Steps { return change.JSONPatch(o.Object, ops...).Making(change.Modifies) }
+	patch := func(ops []change.Op) change.Steps {
+		steps := change.JSONPatch(o.Object, ops...)
+		steps[0].Edits[0].Opaque = true
+		return steps
+	}
 	next := followUpOf(c, o)
 	r := report.Remedy{Summary: check.Sentences(summary, next.why), Steps: patch(forward).UndoneBy(patch(back)).Then(next.steps), Cautions: next.cautions}
 	r.Warn(report.CautionRollout, rolloutWarning(o, r.Cautions))
