@@ -231,7 +231,7 @@ func TestCauses(t *testing.T) {
 		"the same with a usual address space":               {haproxy, inKernelLog(`22020096`, "140000"), killed, "ContainerLimit critical proven/likely", "2Gi, 512Mi"},
 		"a buffer pool that fills is no leak":               {leakAfterKill, runs(bundletest.Process{Name: "mariadbd", AnonMiB: 150}), killed, "CacheExceedsLimit critical proven/likely", "--innodb-buffer-pool-size=96M"},
 		"a sort in one PostgreSQL session":                  {leakAfterKill, runs(bundletest.Process{Name: "postgres", AnonMiB: 20}), killed, "SessionMemory critical proven/likely", "-c work_mem=4MB"},
-		"workers that fit one by one":                       {phpWorkers, nil, killed, "ManyWorkers critical proven/likely", "pm.max_children = 5"},
+		"workers that fit one by one":                       {phpWorkers, nil, killed, "ManyWorkers critical proven/likely", "pm.max_children = 6"},
 		"a buffer pool evicts its own code":                 {mariaDB, nil, thrash, "CacheExceedsLimit warning proven/likely", "--innodb-buffer-pool-size=128M"},
 		"a mapped file that does not fit":                   {mappedFile, nil, thrash, "FilesInUse warning likely/likely", "512Mi, 512Mi"},
 		"a file that is read again in sequence":             {mappedFile, without("pgmajfault", "workingset_restore_file"), healthy, " info proven", ""},
