@@ -17,7 +17,7 @@ import (
 
 var (
 	sizeRemedy   = regexp.MustCompile(`^Request (\S+) (?:of )?(\S+) in container (\S+), `)
-	policyRemedy = regexp.MustCompile(`^Set (topologyManager\w+=\S+)\.$`)
+	policyRemedy = regexp.MustCompile(`^Set (topologyManager\w+=\S+), `)
 	changedSize  = regexp.MustCompile(`^(\S+) (\S+) instead of \S+ for container ([^ ,]+)`)
 )
 

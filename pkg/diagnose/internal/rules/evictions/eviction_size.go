@@ -130,7 +130,7 @@ func evictionCount(c *facts.Pod) int {
 	for _, e := range evictionsOfName(c) {
 		evicted[e.InvolvedObject.UID] = true
 	}
-	for _, p := range facts.ReplicasOf(c) {
+	for _, p := range append([]*corev1.Pod{c.Object}, facts.ReplicasOf(c)...) {
 		if p.Status.Reason == facts.ReasonEvicted && p.Spec.NodeName == c.Node.Name {
 			evicted[p.UID] = true
 		}
