@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 	"k8s.io/cli-runtime/pkg/genericclioptions"
 	_ "k8s.io/client-go/plugin/pkg/client/auth" // what a kubeconfig may name
 	"k8s.io/client-go/rest"
@@ -33,6 +34,7 @@ type clusterOptions struct {
 	answerFirst, spareTimers bool
 	// recordedContext is the context from which the bundle of --from was collected.
 	recordedContext string
+	contextFlag     *pflag.Flag
 }
 
 func (o *clusterOptions) addFlags(cmd *cobra.Command) {

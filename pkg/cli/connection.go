@@ -25,6 +25,7 @@ func (o *clusterOptions) addConnectionFlags(cmd *cobra.Command) {
 	o.flags().AddFlags(&connection)
 	connection.VisitAll(func(f *pflag.Flag) { markGeneral(&connection, connectionFlags, f.Name) })
 	flags.AddFlagSet(&connection)
+	o.contextFlag = flags.Lookup("context")
 	flags.Lookup("cache-dir").Usage = "Accepted for compatibility with kubectl; the plugin caches nothing"
 	flags.DurationVar(&o.timeout, "timeout", 30*time.Second, "Time limit for reading the cluster")
 	mustRegister(cmd, "as-user-extra", cobra.NoFileCompletions)

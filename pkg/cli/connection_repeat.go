@@ -24,8 +24,9 @@ func (o *clusterOptions) repeated() (c change.Connection) {
 	}
 	text := func(flag *string) string { return ptr.Deref(flag, "") }
 	context := text(f.Context)
-	if !o.overridesCluster() && isContextName(o.recordedContext) {
-		context = cmp.Or(context, o.recordedContext)
+	chosen := context != "" || (o.contextFlag != nil && o.contextFlag.Changed) // as in kubectl, an empty one is the current context
+	if !chosen && !o.overridesCluster() && isContextName(o.recordedContext) {
+		context = o.recordedContext
 	}
 	add("kubeconfig", text(f.KubeConfig))
 	add("context", context)

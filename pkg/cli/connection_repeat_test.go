@@ -40,7 +40,7 @@ func TestBundleNamesItsContext(t *testing.T) {
 	if text, _ := os.ReadFile(config); context == "" || !strings.Contains(string(text), context) {
 		t.Fatalf("the bundle has the context %q", context)
 	}
-	for flags, want := range map[string]string{"": "--context " + context, "--context=other": "--context other", "--cluster=other": "web-0 --cluster other"} {
+	for flags, want := range map[string]string{"": "--context " + context, "--context=other": "--context other", "--context=": "web-0 -n shop", "--cluster=other": "web-0 --cluster other"} {
 		out, _ := run(t, ExitReport, append([]string{"explain", "pod", "web-0", "-o", "json", "--from", bundle}, strings.Fields(flags)...)...)
 		if !strings.Contains(out, want) || strings.Contains(out, config) {
 			t.Errorf("%q: no %q, or a local path, in\n%s", flags, want, out)

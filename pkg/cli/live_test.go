@@ -112,7 +112,7 @@ func TestLiveIsWhatTheBundleTells(t *testing.T) {
 		for _, format := range []string{"text", "wide", "markdown", "json"} {
 			args := append(append([]string{}, c...), "-o", format)
 			live, errOut := run(t, ExitReport, append(args, "--kubeconfig", config, "--access=api")...)
-			from, _ := run(t, ExitReport, append(args, "--from", bundle)...)
+			from, _ := run(t, ExitReport, append(args, asLive(bundle, config)...)...)
 			if live != from || errOut != "" || format != "text" && !strings.Contains(live, "n1") {
 				t.Errorf("%v: %s\nlive:\n%s\nfrom:\n%s", args, errOut, live, from)
 			}
@@ -128,16 +128,16 @@ func TestSaveBundle(t *testing.T) {
 	bundle := filepath.Join(dir, "b.tar.gz")
 	for _, c := range [][]string{{"explain", "pod", "web-0", "-o", "wide"}, {"explain", "node", "n1", "-o", "json"}, {"placement", "n1", "-o", "wide"}} {
 		live, errOut := run(t, ExitReport, append(c, "--kubeconfig", config, "--access=api", "--save-bundle", bundle)...)
-		from, _ := run(t, ExitReport, append(c, "--from", bundle)...)
+		from, _ := run(t, ExitReport, append(c, asLive(bundle, config)...)...)
 		if live != from || errOut != "" || !strings.Contains(live, "n1") {
 			t.Errorf("%v: %s\nlive:\n%s\nfrom:\n%s", c, errOut, live, from)
 		}
 	}
 	for _, c := range [][]string{{"scan", "-A"}, {"scan", "-o", "json"}, {"scan", "web-0"}} {
 		live, errOut := run(t, ExitReport, append(c, "--kubeconfig", config, "--save-bundle", bundle)...)
-		from, _ := run(t, ExitReport, append(c, "--from", bundle)...)
+		from, _ := run(t, ExitReport, append(c, asLive(bundle, config)...)...)
 		if c[1] == "-o" { // the bundle is of one namespace, and is asked for it
-			from, _ = run(t, ExitReport, append(c, "-n", "shop", "--from", bundle)...)
+			from, _ = run(t, ExitReport, append(append(c, "-n", "shop"), asLive(bundle, config)...)...)
 		}
 		if live != from || errOut != "" || !strings.Contains(live, "web-0") {
 			t.Errorf("%v: %s\nlive:\n%s\nfrom:\n%s", c, errOut, live, from)
@@ -209,13 +209,13 @@ func TestLiveSelection(t *testing.T) {
 	for _, args := range [][]string{{"sts/web"}, {"sts/web", "-o", "json"}, {"pod", "-l", "app=web", "-n", "shop", "-o", "jsonpath={.items[*].metadata.name}"}} {
 		args = append([]string{"explain", "--max-pods", "2"}, args...)
 		live, errOut := run(t, ExitReport, append(args, "--kubeconfig", config)...)
-		from, _ := run(t, ExitReport, append(args, "--from", bundle)...)
+		from, _ := run(t, ExitReport, append(args, asLive(bundle, config)...)...)
 		want := onNode
 		if strings.Contains(strings.Join(args, " "), " -o ") { // for a program
 			want = ""
 		}
 		if want != "" {
-			want += "note: to see the other pods, run: kubectl noderes explain pods sts/web --max-pods 3 -n shop\n"
+			want += "note: to see the other pods, run: kubectl noderes explain pods sts/web --max-pods 3 --kubeconfig " + config + " -n shop\n"
 		}
 		if live != from || errOut != want || !strings.Contains(live, "web-1") {
 			t.Errorf("%v: %s\nlive:\n%s\nfrom:\n%s", args, errOut, live, from)
@@ -278,7 +278,7 @@ func TestLiveWhatIf(t *testing.T) {
 	for _, nodes := range [][]string{{"--node=n1"}, {"-l", "pool=pinned"}} {
 		args := append([]string{"whatif", "pod/web-0", "-o", "wide"}, nodes...)
 		live, errOut := run(t, ExitReport, append(args, "--kubeconfig", config, "--access=api", "--save-bundle", bundle)...)
-		from, _ := run(t, ExitReport, append(args, "--from", bundle)...)
+		from, _ := run(t, ExitReport, append(args, asLive(bundle, config)...)...)
 		if live != from || errOut != "" || !strings.Contains(live, "n1") {
 			t.Errorf("%v: %s\nlive:\n%s\nfrom:\n%s", args, errOut, live, from)
 		}
@@ -492,4 +492,9 @@ func TestSaveBundleOfDeletedPod(t *testing.T) {
 	if from, _ := run(t, ExitReport, "explain", "pod", "gone", "--from", bundle); from != live {
 		t.Errorf("live:\n%s\nfrom:\n%s", live, from)
 	}
+}
+
+// asLive asks a bundle with the connection flags of a live run, so that the commands of both reports are the same.
+func asLive(bundle, config string) []string {
+	return []string{"--from", bundle, "--kubeconfig", config, "--context="}
 }

@@ -57,7 +57,7 @@ func TestPageOfClusterIsThatOfItsBundle(t *testing.T) {
 	if err := os.WriteFile(file, []byte(live), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if again := outputOf(t, "explain", "pod", "web-0", "-o", "html", "--from", file); again != live {
+	if again := outputOf(t, append([]string{"explain", "pod", "web-0", "-o", "html"}, asLive(file, config)...)...); again != live {
 		t.Errorf("another page; first difference:\n%.300s", firstDifference(live, again))
 	}
 }

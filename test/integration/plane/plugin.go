@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"syscall"
 )
 
@@ -32,6 +33,9 @@ func BuildPlugin(ctx context.Context, root, dir string) (string, error) {
 
 // Noderes runs a plugin with a kubeconfig, "" for none, in a folder and an environment of its own.
 func Noderes(ctx context.Context, plugin, home, kubeconfig string, args ...string) (stdout, stderr []byte, err error) {
+	if slices.Contains(args, "--from") { // its commands are then those of a live run in the current context
+		args = append(slices.Clone(args), "--context=")
+	}
 	cmd := exec.CommandContext(ctx, plugin, args...)
 	cmd.Dir = home
 	cmd.Env = []string{"HOME=" + home, "KUBECONFIG=" + kubeconfig}

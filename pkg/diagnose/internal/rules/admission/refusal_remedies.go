@@ -360,6 +360,7 @@ func (a *admissionReplay) memoryRemedies(n *nodeView, container string) []report
 		w := resourceHints{name: string(r.Type), need: r.Size}
 		w.free, w.total = a.memoryByNode(w.name)
 		if most, _ := w.most(1); most < r.Size && most < 1<<62 {
+			most &^= 1<<20 - 1 // whole Mi, as people write it
 			out = append(out, a.requestRemedy(n, container, r.Type, *resource.NewQuantity(int64(most), resource.BinarySI))...)
 		}
 	}

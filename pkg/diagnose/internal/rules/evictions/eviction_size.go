@@ -49,7 +49,8 @@ func requestUse(c *facts.Pod, t nodepressure.Eviction) (report.Remedy, bool) {
 		return r.WithInstead(limitInstead(c, k.Name)), true
 	}
 	if room, known := roomOnEmptyNode(c, k.Name); known && want > room {
-		want, why = room&^(fix.WholeSteps-1), why+" No more fits on this type of node."
+		const reserve = 50 // a fiftieth stays free, in case a daemon's request grows
+		want, why = (room-room/reserve)&^(fix.WholeSteps-1), why+" This type of node has no room for more."
 	}
 	if k.Pod {
 		return podRequestOf(c, want, why)

@@ -328,7 +328,7 @@ func evictionsFamily() bundletest.Family {
 		{Name: "evicted for memory, no node of the type holds it", On: bundletest.OOMPod, Edit: bundletest.InOrder(onNodeOf("8Gi"), bundletest.WithStatus(using("8000Mi"))),
 			Want: []string{pressure}, Reason: "Evicted", NoEdits: true, Wording: bundletest.InRemedies},
 		{Name: "evicted for memory, the node type caps the headroom", On: bundletest.OOMPod, Edit: bundletest.InOrder(onNodeOf("32Gi"), bundletest.WithStatus(using("28Gi"))),
-			Want: []string{pressure}, Reason: "Evicted", Edits: []string{"requests.memory=32Gi"}},
+			Want: []string{pressure}, Reason: "Evicted", Edits: []string{"requests.memory=32112Mi"}},
 		{Name: "evicted for memory, three pods of one name", On: bundletest.OOMPod, Edit: bundletest.InOrder(onNodeOf("32Gi"), bundletest.WithStatus(using("28Gi")), func(b *bundletest.Bundle) {
 			for _, uid := range []types.UID{"first", "second"} {
 				b.Event("Evicted", "", using("28Gi"), b.Pod().CreationTimestamp.Time)
