@@ -1,0 +1,226 @@
+package values
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+)
+
+// Target is the workload, or one container of it, whose key is searched.
+type Target struct {
+	// Kind and Name are those of the workload or other object. Release is the Helm release, which usually prefixes Name.
+	Kind, Name, Release string
+	Labels              map[string]string
+	// Owner is the kind of the custom resource that the workload is generated from, if any.
+	Owner string
+	// Containers are all those of the pod, with the resources that its template gives them. Container selects one, or none.
+	Containers []Container
+	Container  string
+}
+
+// Container is a container of a [Target].
+type Container struct {
+	Name, Image string
+	Init        bool
+	Resources   corev1.ResourceRequirements
+}
+
+func (t Target) container() Container {
+	for _, k := range t.Containers {
+		if k.Name == t.Container {
+			return k
+		}
+	}
+	return Container{}
+}
+
+var chartLabel = regexp.MustCompile(`^(.+?)-(v?[0-9]+\.[0-9]+\.[0-9]+[A-Za-z0-9._-]*)$`)
+
+// Chart returns the name and version of the chart that rendered an object, which may be a subchart.
+func Chart(labels map[string]string) (name, version string) {
+	for _, key := range []string{"helm.sh/chart", "chart"} {
+		if m := chartLabel.FindStringSubmatch(labels[key]); m != nil {
+			return m[1], strings.ReplaceAll(m[2], "_", "+") // a label cannot hold a plus sign
+		}
+	}
+	return "", ""
+}
+
+// Scores of the words in a path. Only their order and rough proportions matter.
+const (
+	namesContainer = 6.0 // a word that distinguishes the container within its pod
+	namesComponent = 3.0 // a word that distinguishes the workload within its release
+	namesKind      = 2.0
+	namesChart     = 1.0
+	otherRole      = -0.5 // a word such as "server" that the target's names lack
+	otherComponent = -2.0 // any other word that they lack
+	// margin is the lead that the best path needs.
+	margin = 1.0
+)
+
+var (
+	// structural words say nothing about a component.
+	structural = []string{"resource", "spec", "container", "pod", "template", "default", "global", "common", "workload", "value", "env", "extra", "config", "pdb", "disruption", "budget", "autoscaling", "hpa"}
+	// roles are what charts call their only or principal component.
+	roles = []string{"server", "controller", "manager", "main", "app", "application"}
+
+	wordPattern = regexp.MustCompile(`[A-Z]+[a-z0-9]*|[a-z0-9]+`)
+	acronym     = regexp.MustCompile(`([A-Z]+)([A-Z][a-z]{2,})`)
+)
+
+// wordsOf splits a name at punctuation and at changes of case, and drops a plural's s.
+func wordsOf(name string) []string {
+	words := wordPattern.FindAllString(acronym.ReplaceAllString(name, "$1-$2"), -1)
+	for i, word := range words {
+		words[i] = stem(word)
+	}
+	return words
+}
+
+func stem(word string) string {
+	if word = strings.ToLower(word); len(word) > 3 {
+		return strings.TrimSuffix(word, "s")
+	}
+	return word
+}
+
+// similar is true for "reload" and "reloader", and for a part of a name without separators, such as "backend" in "defaultbackend".
+func similar(a, b string) bool {
+	if len(a) > len(b) {
+		a, b = b, a
+	}
+	const minPart = 4
+	return a == b || (len(a) >= minPart && (strings.HasPrefix(b, a) || strings.HasSuffix(b, a)))
+}
+
+// identity is the words by which a path may refer to a target, with their scores.
+type identity struct {
+	Target
+	chart string
+	words map[string]float64
+	// own is set if the container's name has a word of its own, as sidecars' names do.
+	own bool
+}
+
+func identify(t Target) identity {
+	id := identity{Target: t, words: map[string]float64{}}
+	id.chart, _ = Chart(t.Labels)
+	add := func(score float64, names ...string) {
+		for _, word := range wordsOf(strings.Join(names, " ")) {
+			if _, known := id.words[word]; !known {
+				id.words[word] = score
+			}
+		}
+	}
+	add(namesComponent, t.Owner, t.Labels["app.kubernetes.io/component"], t.Labels["component"])
+	add(namesChart, id.chart)
+	add(namesComponent, strings.TrimPrefix(t.Name, t.Release+"-"), t.Labels["app.kubernetes.io/name"], t.Labels["app"])
+	for _, word := range wordsOf(t.Container) {
+		if _, shared := id.words[word]; shared {
+			continue
+		}
+		if id.words[word] = namesKind; len(t.Containers) > 1 && !slices.Contains(roles, word) {
+			id.words[word], id.own = namesContainer, true
+		}
+	}
+	add(namesKind, strings.ToLower(t.Kind))
+	if t.container().Init {
+		add(namesKind, "init")
+	} else if id.own {
+		add(namesChart, "sidecar")
+	}
+	return id
+}
+
+func (id identity) scoreOf(word string) (best float64) {
+	if score, exact := id.words[word]; exact {
+		return score
+	}
+	for known, score := range id.words {
+		if similar(word, known) {
+			best = max(best, min(score, namesComponent))
+		}
+	}
+	return best
+}
+
+// affinity is how well an entry's path, name and image fit a target.
+type affinity struct {
+	score float64
+	// foreign is set if the path has a word of another component.
+	foreign bool
+}
+
+// plausible is true for a path that names the target, or that names no component at all.
+func (a affinity) plausible() bool { return a.score > 0 || !a.foreign }
+
+func (id identity) affinity(e Entry) affinity {
+	var a affinity
+	counted := map[string]bool{}
+	for i, segment := range e.componentPath() {
+		if i == 0 && segment == id.chart { // the values of a subchart
+			a.score += namesComponent
+			continue
+		}
+		words := wordsOf(segment)
+		joined := id.words[stem(strings.Join(wordPattern.FindAllString(segment, -1), ""))]
+		for _, word := range words {
+			score := max(joined, id.scoreOf(word))
+			switch {
+			case counted[word], isItem(segment), slices.Contains(structural, word):
+			case score > 0:
+				a.score += score
+			case slices.Contains(roles, word):
+				a.score += otherRole
+			default:
+				a.score, a.foreign = a.score+otherComponent, true
+			}
+			counted[word] = true
+		}
+	}
+	a.score += id.fingerprintScore(e)
+	if e.Idle {
+		a.score += otherComponent
+	}
+	return a
+}
+
+// componentPath leaves out a last key that names a setting or field rather than a component.
+func (e Entry) componentPath() Path {
+	if e.Kind == Resources {
+		return e.Path
+	}
+	return e.Path[:len(e.Path)-1]
+}
+
+func (id identity) fingerprintScore(e Entry) (score float64) {
+	nested := len(e.Path) > 1 // the root's name and image also serve components that have none
+	if e.Name != 0 && nested && id.isCalled(e.Name) {
+		score += namesComponent
+	}
+	switch image := fingerprint(imageName(id.container().Image)); {
+	case e.Image == 0 || image == 0:
+	case e.Image != image:
+		score -= namesChart
+	case nested && id.own:
+		score += namesKind
+	case nested:
+		score += namesChart
+	}
+	return score
+}
+
+// isCalled reports whether a name is the container's, or the end of the workload's.
+func (id identity) isCalled(name Fingerprint) bool {
+	if name == fingerprint(id.Container) {
+		return true
+	}
+	for rest, more := id.Name, true; more; _, rest, more = strings.Cut(rest, "-") {
+		if name == fingerprint(rest) {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,243 @@
+package values
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+)
+
+// Match is the result of a search. Without Entries, the tree has no such key.
+type Match struct {
+	// Entries has the one key if Sure is set, and otherwise those that remain possible, the likeliest first.
+	Entries []Entry
+	Sure    bool
+	// Shared names the pod's other containers that take their resources from the same key.
+	Shared []string
+	// ChartWide is set for a default that other workloads of the release may use too.
+	ChartWide bool
+}
+
+// Keys are the paths of the entries.
+func (m Match) Keys() []string {
+	var keys []string
+	for _, e := range m.Entries {
+		keys = append(keys, e.Path.String())
+	}
+	return keys
+}
+
+// candidate is an entry whose value could have produced the target's.
+type candidate struct {
+	Entry
+	affinity
+	// evidence is how strongly the value alone points to the entry.
+	evidence float64
+}
+
+func (c candidate) total() float64 { return c.evidence + c.score }
+
+// Evidence of a block's amounts.
+const (
+	equalAmounts = 4.0
+	someAmounts  = 2.0 // the chart's defaults or the operator add the rest
+	computed     = 0.0
+)
+
+// choose is the one decision of every search: the best candidate is sure if no other comes close, and its path does not name
+// another component.
+func choose(candidates []candidate) Match {
+	if len(candidates) == 0 {
+		return Match{}
+	}
+	slices.SortStableFunc(candidates, func(a, b candidate) int { return cmp.Compare(b.total(), a.total()) })
+	const maxNamed = 3
+	best := candidates[0]
+	m := Match{Entries: []Entry{best.Entry}}
+	for _, c := range candidates[1:] {
+		isClose := best.total()-c.total() < margin
+		// Equal amounts can be a coincidence, which a path that fits the names much better exposes.
+		fitsBetter := c.score-best.score >= namesComponent
+		if (isClose || fitsBetter) && len(m.Entries) < maxNamed {
+			m.Entries = append(m.Entries, c.Entry)
+		}
+	}
+	m.Sure = len(m.Entries) == 1 && best.plausible()
+	return m
+}
+
+// Resources finds the block that a container's requests and limits come from.
+func (o Outline) Resources(t Target) Match {
+	m := o.bestBlock(t)
+	if !m.Sure {
+		return m
+	}
+	block, own := m.Entries[0], t.container()
+	m.ChartWide = block.isFallback()
+	for _, k := range t.Containers {
+		other := t
+		if other.Container = k.Name; k.Name == own.Name {
+			continue
+		}
+		if theirs := o.bestBlock(other); !theirs.Sure || !slices.Equal(theirs.Entries[0].Path, block.Path) {
+			continue
+		}
+		switch {
+		case hasAmounts(own.Resources) && equal(own.Resources, k.Resources):
+			m.Shared = append(m.Shared, k.Name)
+		case !block.isEmpty() && equal(block.amounts(), own.Resources): // the other container is the doubtful one
+		case !outranks(t, other, block):
+			m.Sure = false
+		}
+	}
+	return m
+}
+
+// outranks decides between two containers of a pod that both claim a block whose amounts do not show whose it is.
+func outranks(t, other Target, block Entry) bool {
+	mine, theirs := identify(t), identify(other)
+	if lead := mine.affinity(block).score - theirs.affinity(block).score; lead >= margin || lead <= -margin {
+		return lead > 0
+	}
+	isMain := func(id identity) bool { return !id.own && !id.container().Init }
+	return isMain(mine) && !isMain(theirs)
+}
+
+func (o Outline) bestBlock(t Target) Match {
+	id, has := identify(t), t.container().Resources
+	inherits := slices.ContainsFunc(o, func(e Entry) bool { return e.isFallback() && !e.isEmpty() && equal(e.amounts(), has) })
+	var likely, unexplained []candidate
+	for _, e := range o {
+		if e.Kind != Resources {
+			continue
+		}
+		c := candidate{Entry: e, affinity: id.affinity(e)}
+		evidence, explains := e.explains(has)
+		switch {
+		case explains && e.isFallback():
+			c.evidence = evidence - margin // a component's own key changes less
+		case explains && (evidence == equalAmounts || c.plausible()):
+			c.evidence = evidence
+		case inherits && e.isEmpty() && c.score >= namesComponent:
+			c.evidence = equalAmounts
+		case c.score >= namesComponent || (c.score >= 0 && !c.foreign):
+			unexplained = append(unexplained, c)
+			continue
+		default:
+			continue
+		}
+		likely = append(likely, c)
+	}
+	if len(likely) > 0 {
+		return choose(likely)
+	}
+	// The names fit but the amounts do not: the template has a default, kubectl changed the workload, or these are another release's values.
+	m := choose(unexplained)
+	if m.Sure {
+		best := unexplained[0]
+		namesIt := best.score >= namesContainer || (best.score >= namesComponent && len(t.Containers) == 1)
+		m.Sure = best.isEmpty() && namesIt && (id.own || len(t.Containers) == 1)
+	}
+	return m
+}
+
+// explains reports whether a block can have produced a container's resources.
+func (e Entry) explains(has corev1.ResourceRequirements) (evidence float64, ok bool) {
+	switch {
+	case e.isEmpty():
+		return computed, e.Preset == hasAmounts(has)
+	case equal(e.amounts(), has):
+		return equalAmounts, true
+	}
+	return someAmounts, within(e.Requests, has.Requests) && within(e.Limits, has.Limits)
+}
+
+// isFallback is true for global.resources and defaultResources.
+func (e Entry) isFallback() bool {
+	if e.Kind != Resources || len(e.Path) > 2 {
+		return false
+	}
+	first := wordsOf(e.Path[0])
+	return len(first) > 0 && len(first) <= 2 && slices.Contains([]string{"global", "default", "common"}, first[0]) && !slices.ContainsFunc(wordsOf(e.Path.String()), isSpecific)
+}
+
+func isSpecific(word string) bool { return !slices.Contains(structural, word) }
+
+func (e Entry) amounts() corev1.ResourceRequirements {
+	return corev1.ResourceRequirements{Requests: e.Requests, Limits: e.Limits}
+}
+
+func hasAmounts(r corev1.ResourceRequirements) bool { return len(r.Requests)+len(r.Limits) > 0 }
+
+// equal compares as the API server stores a pod, where a missing request is the limit.
+func equal(a, b corev1.ResourceRequirements) bool {
+	same := func(x, y corev1.ResourceList) bool { return maps.EqualFunc(x, y, resource.Quantity.Equal) }
+	return same(a.Limits, b.Limits) && same(overlaid(a.Limits, a.Requests), overlaid(b.Limits, b.Requests))
+}
+
+func overlaid(base, over corev1.ResourceList) corev1.ResourceList {
+	out := corev1.ResourceList{}
+	maps.Copy(out, base)
+	maps.Copy(out, over)
+	return out
+}
+
+func within(part, all corev1.ResourceList) bool {
+	for name, q := range part {
+		if other, set := all[name]; !set || !q.Equal(other) {
+			return false
+		}
+	}
+	return true
+}
+
+// Setting finds the value that holds a program's setting with its present value.
+func (o Outline) Setting(t Target, name, value string) Match {
+	return o.find(t, func(e Entry) bool {
+		_, holds := e.Holds(name, value)
+		return holds
+	})
+}
+
+// Field finds a count with its present value, or, with an empty value, the pod annotations.
+func (o Outline) Field(t Target, kind Kind, value string) Match {
+	return o.find(t, func(e Entry) bool { return e.Kind == kind && e.Text == value })
+}
+
+func (o Outline) find(t Target, hasValue func(Entry) bool) Match {
+	id := identify(t)
+	var candidates []candidate
+	for _, e := range o {
+		if hasValue(e) {
+			candidates = append(candidates, candidate{Entry: e, affinity: id.affinity(e)})
+		}
+	}
+	// Two components rarely give a setting the same value, so a single one needs no support from the names, unless it is another
+	// container's.
+	if len(candidates) == 1 && candidates[0].Kind == Settings && !o.belongsToOther(candidates[0].Entry, t) {
+		candidates[0].foreign = false
+	}
+	return choose(candidates)
+}
+
+// belongsToOther reports whether the nearest resources block above an entry is not the target's.
+func (o Outline) belongsToOther(e Entry, t Target) bool {
+	var nearest Path
+	for _, block := range o {
+		if block.Kind == Resources && len(block.Path) > len(nearest) && e.Path.hasPrefix(block.Path[:len(block.Path)-1]) {
+			nearest = block.Path
+		}
+	}
+	if len(nearest) <= 1 {
+		return false
+	}
+	component := nearest[:len(nearest)-1]
+	return !slices.ContainsFunc(o.bestBlock(t).Entries, func(own Entry) bool { return own.Path.hasPrefix(component) })
+}
+
+// Has reports whether the outline has a key.
+func (o Outline) Has(p Path) bool {
+	return slices.ContainsFunc(o, func(e Entry) bool { return slices.Equal(e.Path, p) })
+}

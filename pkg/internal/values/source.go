@@ -1,0 +1,241 @@
+package values
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/allowlist"
+	"github.com/noderes/kubectl-noderes/pkg/internal/mask"
+	"github.com/noderes/kubectl-noderes/pkg/internal/objectref"
+)
+
+// The files of a bundle, each a list of [Source].
+const (
+	// GivenFile has what --values supplied.
+	GivenFile = "cluster/values.json"
+	// ManagersFile has the custom resources that workloads are generated from.
+	ManagersFile = "cluster/managers.json"
+)
+
+// The kinds that hold a chart's values.
+const (
+	Application = "Application"
+	HelmRelease = "HelmRelease"
+
+	applicationGroup = "argoproj.io"
+	helmReleaseGroup = "helm.toolkit.fluxcd.io"
+)
+
+// Source is what is kept of a values file, or of a custom resource.
+type Source struct {
+	// Release is the one that a values file belongs to, if the user named it.
+	Release string `json:"release,omitempty"`
+
+	Object objectref.Object `json:"object,omitzero"`
+	// Resource is the object's plural name with its group, as kubectl takes it.
+	Resource string `json:"resource,omitempty"`
+	// Metadata shows what manages the object in turn.
+	Metadata metav1.ObjectMeta `json:"metadata,omitzero"`
+	// Unread is why the object was not read.
+	Unread string `json:"unread,omitempty"`
+
+	// Parts is empty for an Application that renders no chart.
+	Parts []Part `json:"parts,omitempty"`
+	// External is set if further values are in files in Git, or in the ConfigMaps and Secrets of valuesFrom.
+	External bool `json:"external,omitempty"`
+}
+
+// Part is one tree of a source. An Application can have several charts.
+type Part struct {
+	// Field is where the tree is in the object, such as spec.values.
+	Field   Path    `json:"field,omitempty"`
+	Outline Outline `json:"outline"`
+}
+
+// HoldsValues reports whether the source is an Application or a HelmRelease, and not an operator's resource.
+func (s Source) HoldsValues() bool {
+	group := s.Object.GroupResource().Group
+	return (s.Object.Kind == Application && group == applicationGroup) || (s.Object.Kind == HelmRelease && group == helmReleaseGroup)
+}
+
+// FromObject reduces a custom resource.
+func FromObject(data []byte) (Source, error) {
+	var object struct {
+		metav1.TypeMeta
+		Metadata     metav1.ObjectMeta
+		Spec, Status Tree
+	}
+	if len(data) > MaxBytes || json.Unmarshal(data, &object) != nil {
+		return Source{}, errors.New("the object cannot be read")
+	}
+	s := Source{
+		Object:   objectref.Object{APIVersion: object.APIVersion, Kind: object.Kind, Namespace: object.Metadata.Namespace, Name: object.Metadata.Name},
+		Metadata: markers(object.Metadata),
+	}
+	var err error
+	switch {
+	case !s.HoldsValues():
+		if _, set := object.Spec["resources"]; !set && s.Object.GroupResource().Group == "monitoring.coreos.com" && slices.Contains(prometheusKinds, object.Kind) {
+			object.Spec = Merge(object.Spec, Tree{"resources": nil})
+		}
+		err = s.add(Path{"spec"}, object.Spec, nil)
+	case object.Kind == HelmRelease:
+		inline, _ := object.Spec["values"].(Tree)
+		s.External = isFilled(object.Spec["valuesFrom"]) || isFilled(at(object.Spec, "chart", "spec", "valuesFiles"))
+		err = s.add(Path{"spec", "values"}, inline, nil)
+	default:
+		err = s.addApplication(object.Spec, textAt(object.Status, "sourceType") == "Helm")
+	}
+	return s, err
+}
+
+// prometheusKinds have spec.resources in their schema, which an object without resources does not show.
+var prometheusKinds = []string{"Prometheus", "PrometheusAgent", "Alertmanager", "ThanosRuler"}
+
+func isFilled(list any) bool {
+	items, _ := list.([]any)
+	return len(items) > 0
+}
+
+// markers keeps the metadata that identifies an object's manager.
+func markers(m metav1.ObjectMeta) metav1.ObjectMeta {
+	kept := metav1.ObjectMeta{Name: m.Name, Namespace: m.Namespace, Labels: m.Labels, Annotations: m.Annotations, OwnerReferences: m.OwnerReferences}
+	maps.DeleteFunc(kept.Annotations, func(key, _ string) bool { return !allowlist.KeepsAnnotation(key) })
+	for key, value := range kept.Annotations {
+		kept.Annotations[key] = mask.Text(value)
+	}
+	for _, e := range m.ManagedFields {
+		if e.Subresource == "" && e.FieldsV1 != nil && strings.Contains(e.FieldsV1.String(), `"f:spec"`) {
+			kept.ManagedFields = append(kept.ManagedFields, metav1.ManagedFieldsEntry{Manager: mask.Text(e.Manager), FieldsV1: metav1.NewFieldsV1(`{"f:spec":{}}`)})
+		}
+	}
+	return kept
+}
+
+func (s *Source) add(field Path, tree Tree, parameters []Path) error {
+	outline, err := Reduce(tree)
+	for i, e := range outline {
+		outline[i].Parameter = slices.ContainsFunc(parameters, func(p Path) bool { return p.hasPrefix(e.Path) })
+	}
+	s.Parts = append(s.Parts, Part{field, outline})
+	return err
+}
+
+func (s *Source) addApplication(spec Tree, rendersChart bool) error {
+	sources, _ := spec["sources"].([]any)
+	if len(sources) == 0 {
+		return s.addChart(Path{"spec", "source"}, spec["source"], rendersChart)
+	}
+	var errs []error
+	for i, source := range sources {
+		errs = append(errs, s.addChart(Path{"spec", "sources", item(i)}, source, false))
+	}
+	return errors.Join(errs...)
+}
+
+// addChart follows Argo CD's precedence: parameters, then valuesObject, which replaces values rather than merging with it.
+func (s *Source) addChart(field Path, source any, rendersChart bool) error {
+	helm, configured := at(source, "helm").(Tree)
+	if !configured && !rendersChart && textAt(source, "chart") == "" {
+		return nil
+	}
+	s.External = s.External || isFilled(helm["valueFiles"]) || textAt(source, "chart") == ""
+	inline, isObject := helm["valuesObject"].(Tree)
+	key := "valuesObject"
+	if text := textAt(helm, "values"); text != "" && !isObject {
+		var err error
+		if inline, err = parseDocuments([]byte(text)); err != nil {
+			return fmt.Errorf("%s: %w", field.Child("helm", "values"), err)
+		}
+		key = "values"
+	}
+	inline = Merge(inline)
+	var paths []Path
+	parameters, _ := helm["parameters"].([]any)
+	for _, parameter := range parameters {
+		if p := splitKey(textAt(parameter, "name")); len(p) <= maxDepth {
+			mergeInto(inline, p.Nest(at(parameter, "value")))
+			paths = append(paths, p)
+		}
+	}
+	return s.add(field.Child("helm", key), inline, paths)
+}
+
+// splitKey is the inverse of [Path.String] for a path without lists.
+func splitKey(key string) Path {
+	p := Path(strings.Split(strings.ReplaceAll(key, `\.`, "\x00"), "."))
+	for i := range p {
+		p[i] = strings.ReplaceAll(p[i], "\x00", ".")
+	}
+	return p
+}
+
+// Encode writes sources as the file of a bundle, in a fixed order.
+func Encode(sources []Source) []byte {
+	sources = slices.SortedFunc(slices.Values(sources), func(a, b Source) int {
+		return cmp.Or(cmp.Compare(a.Release, b.Release), cmp.Compare(a.Object.String(), b.Object.String()))
+	})
+	data, _ := json.Marshal(sources) // every field has a JSON form
+	return append(data, '\n')
+}
+
+// Decode reads the file of a bundle, which is untrusted. The caller has checked its quantities.
+func Decode(data []byte) ([]Source, error) {
+	var sources []Source
+	if err := json.Unmarshal(data, &sources); err != nil {
+		return nil, errors.New("not a list of values")
+	}
+	for _, s := range sources {
+		for _, part := range s.Parts {
+			if len(part.Outline) > maxEntries || !part.Field.valid() || slices.ContainsFunc(part.Outline, Entry.invalid) {
+				return nil, errors.New("a key is invalid")
+			}
+		}
+	}
+	return sources, nil
+}
+
+func (p Path) valid() bool {
+	return len(p) <= 2*maxDepth && !slices.ContainsFunc(p, func(segment string) bool { return !plainKey.MatchString(segment) && !listIndex.MatchString(segment) })
+}
+
+func (e Entry) invalid() bool {
+	for name := range overlaid(e.Requests, e.Limits) {
+		if !resourceName.MatchString(string(name)) {
+			return true
+		}
+	}
+	allowedText := e.Text == "" || isSettingValue(e.Text) || onlySettings(e.Text)
+	return len(e.Path) == 0 || !e.Path.valid() || !allowedText
+}
+
+// Block is a container's resources as a tree.
+func Block(r corev1.ResourceRequirements) Tree {
+	block := Tree{}
+	for side, list := range map[string]corev1.ResourceList{"requests": r.Requests, "limits": r.Limits} {
+		for name, q := range list {
+			mergeInto(block, Path{side, string(name)}.Nest(q.String()))
+		}
+	}
+	return block
+}
+
+// Replacing returns the values that turn one block into another when merged: all of the new one, and null for each key that it lacks.
+func Replacing(from, to corev1.ResourceRequirements) Tree {
+	removed := Block(from)
+	for _, side := range removed {
+		amounts, _ := side.(Tree)
+		for name := range amounts {
+			amounts[name] = nil
+		}
+	}
+	return Merge(removed, Block(to))
+}
