@@ -62,6 +62,7 @@ func NewCmdPlan(streams genericiooptions.IOStreams) *cobra.Command {
 		},
 	}
 	o.sourceOptions.addFlags(cmd)
+	o.values.addFlag(cmd)
 	o.cluster.addConnectionFlags(cmd) // reads no node
 	o.addFailOnFlag(cmd)
 	o.addFormatFlags(cmd, "text, wide (with the commands), markdown, html, patch, prices (a file for --prices), json, yaml",
@@ -84,7 +85,7 @@ func (o *planOptions) prepare(args []string) (err error) {
 	if o.names, err = resourceNames(kindNodePool, args); err != nil {
 		return err
 	}
-	if err := errors.Join(o.explainOptions.validate(), o.manifests.validate(o.from), o.karpenter.validate()); err != nil {
+	if err := errors.Join(o.explainOptions.validate(), o.manifests.validate(o.from), o.values.validate(o.manifests.files...), o.karpenter.validate()); err != nil {
 		return err
 	}
 	hasSearchOptions := len(o.names) > 0 || o.output == formatPatch || len(o.windows) > 0

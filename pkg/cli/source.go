@@ -29,6 +29,7 @@ type sourceOptions struct {
 	// toSave lacks a subject. It is saved if that is explained all the same, as a deleted pod is by its history or events.
 	toSave  *snapshot.Snapshot
 	cluster *clusterOptions
+	values  valuesOptions
 	// input is the command's; sound says that the command line is, for who completes a word reads nothing that is typed.
 	input  func() io.Reader
 	errOut func() io.Writer
@@ -79,6 +80,9 @@ func (o *sourceOptions) validate() error {
 	if dry, _ := o.cluster.access.dry(); dry && o.from != "" {
 		return errors.New("--dry-run needs a live cluster: --from starts no debug pod")
 	}
+	if err := o.values.validate(o.from); err != nil {
+		return err
+	}
 	o.sound = true
 	return validateBundlePath(o.saved)
 }
@@ -94,9 +98,13 @@ func (o *sourceOptions) recording() (name string, ok bool) {
 // read is the snapshot that is asked: the bundle that --from names, else what is
 // wanted of the cluster. Subjects that the cluster did not give have errors.
 func (o *sourceOptions) read(ctx context.Context, want collect.Request) (*snapshot.Snapshot, map[string]error, error) {
+	if err := o.readValues(); err != nil {
+		return nil, nil, err
+	}
 	if o.from == "" {
 		want.Bundle = o.saved != "" || o.cluster.output.holdsBundle()
 		s, failed, _, err := o.cluster.read(ctx, want)
+		s = o.values.addTo(s)
 		if err == nil && o.saved != "" && len(failed) == 0 { // of all subjects or not at all
 			o.unsaved = writeBundle(s, o.saved)
 		} else if err == nil && o.saved != "" {
@@ -108,7 +116,14 @@ func (o *sourceOptions) read(ctx context.Context, want collect.Request) (*snapsh
 	if err == nil && o.cluster.output.isPage() {
 		s = redacted(s)
 	}
-	return s, nil, err
+	return o.values.addTo(s), nil, err
+}
+
+func (o *sourceOptions) readValues() error {
+	if len(o.values.args) == 0 {
+		return nil
+	}
+	return o.values.read(o.input())
 }
 
 // withUnsaved adds that the bundle could not be written, on a full disk for one. The answer was given before, for nothing that it

@@ -94,6 +94,7 @@ func newCmdVerify(streams genericiooptions.IOStreams, after func(time.Duration) 
 	}
 	o.addFromFlag(cmd)
 	o.addSaveFlag(cmd)
+	o.values.addFlag(cmd)
 	o.cluster.addFlags(cmd)
 	o.addReportFlags(cmd)
 	o.history.addFlags(cmd)
@@ -169,11 +170,16 @@ func (o *verifyOptions) Validate() error {
 // Run watches the subject, or opens the bundle of a watch, and reports.
 func (o *verifyOptions) Run(ctx context.Context) (err error) {
 	defer o.withUnsaved(&err)
+	if err := o.readValues(); err != nil {
+		return err
+	}
 	var s *snapshot.Snapshot
 	if o.watch.Of.Namespace = o.namespace; o.from != "" {
 		s, _, err = o.read(ctx, collect.Request{})
-	} else if s, err = o.watchCluster(ctx); err == nil && o.saved != "" {
-		o.unsaved = writeBundle(s, o.saved)
+	} else if s, err = o.watchCluster(ctx); err == nil {
+		if s = o.values.addTo(s); o.saved != "" {
+			o.unsaved = writeBundle(s, o.saved)
+		}
 	}
 	if err != nil {
 		return err

@@ -17,6 +17,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/noderes/kubectl-noderes/pkg/internal/values"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -111,6 +112,8 @@ type collector struct {
 	unbound map[string]bool
 	// holders are the namespaces whose pods were read for who holds a volume.
 	holders map[string]bool
+	// managers are the custom resources that the subjects are generated from.
+	managers []values.Source
 	// objectsOnly is that of the request.
 	objectsOnly bool
 	// removed is closed when what decides whether nodes go has been read.

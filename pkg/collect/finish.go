@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/noderes/kubectl-noderes/pkg/internal/values"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
@@ -18,6 +19,11 @@ func (c *collector) finish() error {
 		}
 		if _, known := c.complete[resource]; !known { // else all is there, or a gap says why not
 			c.builder.Gap(snapshot.Gap{Path: "cluster/" + resource + ".json", Reason: snapshot.ReasonRefused, Detail: "only the objects related to the selected pods and nodes"})
+		}
+	}
+	if len(c.managers) > 0 {
+		if err := c.builder.Add(values.ManagersFile, values.Encode(c.managers)); err != nil {
+			return err
 		}
 	}
 	c.builder.Gap(snapshot.Gap{Path: "cluster", Reason: snapshot.ReasonRefused, Detail: "not requested"})

@@ -49,8 +49,9 @@ func (c *collector) vpaOf(ctx context.Context, pod *metav1.ObjectMeta) {
 	})
 }
 
-// controllerOf reads the controller of an object if it is of a built-in kind.
+// controllerOf reads the controller of an object, and the custom resources that it is generated from.
 func (c *collector) controllerOf(ctx context.Context, object *metav1.ObjectMeta) {
+	c.managersOf(ctx, object, 0)
 	by := metav1.GetControllerOfNoCopy(object)
 	if by == nil {
 		return

@@ -16,6 +16,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/intake"
 	"github.com/noderes/kubectl-noderes/pkg/internal/mask"
 	"github.com/noderes/kubectl-noderes/pkg/internal/program"
+	"github.com/noderes/kubectl-noderes/pkg/internal/values"
 	"github.com/noderes/kubectl-noderes/pkg/kubeletstats"
 	"github.com/noderes/kubectl-noderes/pkg/manifest"
 	"github.com/noderes/kubectl-noderes/pkg/prometheus"
@@ -58,6 +59,8 @@ func redactClusterFile(name string, data []byte, asked func(string) bool) []byte
 		return redactLog(name, data, asked)
 	case name == workload.WatchFile:
 		return intake.Mask(data)
+	case name == values.GivenFile, name == values.ManagersFile:
+		return redactValues(data)
 	case name == statusFile:
 		return mask.Log(data)
 	}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/intake"
 	"github.com/noderes/kubectl-noderes/pkg/internal/objectstream"
+	"github.com/noderes/kubectl-noderes/pkg/internal/values"
 )
 
 // savedKind is a kind that a snapshot keeps of saved objects.
@@ -80,10 +81,11 @@ type builtList struct {
 
 // savedObjects are the lists of a builder, by kind.
 type savedObjects struct {
-	lists  map[string]*builtList
-	calls  int
-	nodes  map[string]bool // named by nodes and pods
-	byHand bool            // see Builder.SavedByHand
+	lists    map[string]*builtList
+	calls    int
+	nodes    map[string]bool // named by nodes and pods
+	byHand   bool            // see Builder.SavedByHand
+	managers []values.Source
 }
 
 // Added is what [Builder.AddObjects] found.
@@ -120,11 +122,15 @@ func (b *Builder) AddObjects(r io.Reader, source, kind string) (Added, error) {
 		affected[kind] = true
 	}
 	lists, err := objectstream.Read(r, objectstream.Type{APIVersion: savedKinds[kind].apiVersion, Kind: kind}, func(item objectstream.Item) error {
+		isManager := item.Kind != "" && !keeps(item.Type) && o.addManager(item)
 		switch {
 		case item.Kind == "":
 			return unknown.add(source, item, item.Err)
 		case !keeps(item.Type) && isOtherWorkload(item):
 			item.Kind = otherWorkloads
+		case isManager:
+			added.Kept[printable(cut(item.Kind, 63))]++
+			return nil
 		case !keeps(item.Type):
 			added.Other[printable(cut(item.Kind, 63))]++
 			return nil
@@ -271,6 +277,11 @@ func (b *Builder) addLists() (map[string]any, error) {
 		}
 		if l.from, l.items = nil, nil; l.decoder != nil {
 			decoded[resource] = l.decoder.result()
+		}
+	}
+	if len(b.objects.managers) > 0 {
+		if err := b.Add(values.ManagersFile, values.Encode(b.objects.managers)); err != nil {
+			return nil, err
 		}
 	}
 	if b.objects.byHand {

@@ -7,6 +7,8 @@ import (
 	"io"
 	"slices"
 	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/values"
 )
 
 // WriteArchive writes the whole bundle, also what this version does not know,
@@ -32,7 +34,7 @@ func (s *Snapshot) WriteArchiveOf(w io.Writer, keep func(name string, data []byt
 			}
 			continue
 		}
-		data, err := s.tree.ReadFile(name)
+		data, err := s.stored(name)
 		if err != nil {
 			return pathError("open", name, err)
 		}
@@ -57,7 +59,13 @@ func (s *Snapshot) WriteArchiveOf(w io.Writer, keep func(name string, data []byt
 
 // list is every file of the bundle and, with a slash at the end, every empty
 // folder; the others are implied. Sorted.
-func (s *Snapshot) list() ([]string, error) { return s.listBelow(".") }
+func (s *Snapshot) list() ([]string, error) {
+	paths, err := s.listBelow(".")
+	if at, listed := slices.BinarySearch(paths, values.GivenFile); s.values != nil && !listed {
+		paths = slices.Insert(paths, at, values.GivenFile)
+	}
+	return paths, err
+}
 
 func (s *Snapshot) listBelow(top string) ([]string, error) {
 	var paths []string

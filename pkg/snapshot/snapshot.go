@@ -34,6 +34,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/internal/values"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
@@ -78,6 +79,7 @@ type Snapshot struct {
 	masked     *sync.Map                   // the results of maskedFile, by path
 
 	edited map[string][]byte // lists that an overlay has changed, by resource
+	values []byte            // replaces the tree's file, see WithValues
 }
 
 // Open reads the bundle at path: a folder, which stays on disk and is read as
@@ -216,12 +218,12 @@ func (s *Snapshot) file(path string) ([]byte, error) {
 }
 
 func (s *Snapshot) read(path string) ([]byte, error) {
-	if t, ok := s.tree.(*memTree); ok {
+	if t, ok := s.tree.(*memTree); ok && path != values.GivenFile {
 		if data, ok := t.files[path]; ok && t.deflated[path] == 0 {
 			return data, nil
 		}
 	}
-	return s.tree.ReadFile(path)
+	return s.stored(path)
 }
 
 // absence is the reason why there is nothing at a bundle path.

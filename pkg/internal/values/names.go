@@ -151,6 +151,8 @@ type affinity struct {
 	score float64
 	// foreign is set if the path has a word of another component.
 	foreign bool
+	// inOther is set if its first key is another component's, and inOwn if it is the target's.
+	inOther, inOwn bool
 }
 
 // plausible is true for a path that names the target, or that names no component at all.
@@ -178,6 +180,9 @@ func (id identity) affinity(e Entry) affinity {
 				a.score, a.foreign = a.score+otherComponent, true
 			}
 			counted[word] = true
+		}
+		if i == 0 {
+			a.inOther, a.inOwn = a.foreign && a.score < namesComponent, !a.foreign && a.score >= namesComponent
 		}
 	}
 	a.score += id.fingerprintScore(e)

@@ -2,6 +2,8 @@ package values
 
 import (
 	"cmp"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"hash/crc32"
 	"maps"
@@ -38,8 +40,8 @@ type Entry struct {
 	Path Path `json:"path"`
 	Kind Kind `json:"kind"`
 
-	Requests corev1.ResourceList `json:"requests,omitempty"`
-	Limits   corev1.ResourceList `json:"limits,omitempty"`
+	Requests Amounts `json:"requests,omitempty"`
+	Limits   Amounts `json:"limits,omitempty"`
 	// Preset is set if the chart computes an empty block from a neighbouring key, such as resourcesPreset.
 	Preset bool `json:"preset,omitempty"`
 
@@ -56,6 +58,22 @@ type Entry struct {
 	Idle bool `json:"idle,omitempty"`
 	// Parameter is set if a parameter of an Argo CD Application overrides the value, or a part of it.
 	Parameter bool `json:"parameter,omitempty"`
+}
+
+// Amounts are requests or limits. A bundle's are validated like those of a values file.
+type Amounts corev1.ResourceList
+
+// UnmarshalJSON implements [json.Unmarshaler].
+func (a *Amounts) UnmarshalJSON(data []byte) error {
+	var tree Tree
+	if err := json.Unmarshal(data, &tree); err != nil {
+		return err
+	}
+	list, valid := parseAmounts(tree)
+	if *a = Amounts(list); !valid {
+		return errors.New("invalid amounts")
+	}
+	return nil
 }
 
 // Fingerprint is 16 bits of a hash: enough to recognize a container's name, and too few to confirm a guess of a secret. 0 is none.
@@ -175,8 +193,8 @@ func hasPreset(tree Tree, key string) bool {
 
 var (
 	resourceName = regexp.MustCompile(`^(?:cpu|memory|ephemeral-storage|hugepages-[0-9]{1,4}[KMG]i|[a-z0-9-]{1,40}(?:\.[a-z0-9-]{1,40}){1,4}/[A-Za-z0-9_.-]{1,63})$`)
-	// amount has no exponent, which can take the parser of quantities forever.
-	amount = regexp.MustCompile(`^(?:[0-9]{1,15}(?:\.[0-9]{1,9})?|\.[0-9]{1,9})(?:m|k|[KMGTP]i?)?$`)
+	// amount has no long exponent, which can take the parser of quantities forever.
+	amount = regexp.MustCompile(`^(?:[0-9]{1,15}(?:\.[0-9]{1,9})?|\.[0-9]{1,9})(?:[numk]|[KMGTPE]i?|e-?[0-9]{1,2})?$`)
 	// listOfObjects matches keys that hold whole Kubernetes objects or RBAC resources.
 	listOfObjects = regexp.MustCompile(`^(?:extra|additional|custom|controlled|cluster)Resources$`)
 )
@@ -203,7 +221,7 @@ func (e *Entry) asResources(value any) bool {
 	if len(requests)+len(limits) == 0 && !e.Path.namesResources() {
 		return false
 	}
-	e.Kind, e.Requests, e.Limits = Resources, requests, limits
+	e.Kind, e.Requests, e.Limits = Resources, Amounts(requests), Amounts(limits)
 	return true
 }
 

@@ -60,7 +60,9 @@ func choose(candidates []candidate) Match {
 		isClose := best.total()-c.total() < margin
 		// Equal amounts can be a coincidence, which a path that fits the names much better exposes.
 		fitsBetter := c.score-best.score >= namesComponent
-		if (isClose || fitsBetter) && len(m.Entries) < maxNamed {
+		// Two workloads can have a container of the same name.
+		isNearer := best.inOther && c.inOwn && c.evidence >= best.evidence
+		if remains := isClose || fitsBetter || isNearer; remains && len(m.Entries) < maxNamed {
 			m.Entries = append(m.Entries, c.Entry)
 		}
 	}
@@ -87,7 +89,7 @@ func (o Outline) Resources(t Target) Match {
 		switch {
 		case hasAmounts(own.Resources) && equal(own.Resources, k.Resources):
 			m.Shared = append(m.Shared, k.Name)
-		case !block.isEmpty() && equal(block.amounts(), own.Resources): // the other container is the doubtful one
+		case !block.isEmpty() && equal(block.Block(), own.Resources): // the other container is the doubtful one
 		case !outranks(t, other, block):
 			m.Sure = false
 		}
@@ -107,7 +109,7 @@ func outranks(t, other Target, block Entry) bool {
 
 func (o Outline) bestBlock(t Target) Match {
 	id, has := identify(t), t.container().Resources
-	inherits := slices.ContainsFunc(o, func(e Entry) bool { return e.isFallback() && !e.isEmpty() && equal(e.amounts(), has) })
+	inherits := slices.ContainsFunc(o, func(e Entry) bool { return e.isFallback() && !e.isEmpty() && equal(e.Block(), has) })
 	var likely, unexplained []candidate
 	for _, e := range o {
 		if e.Kind != Resources {
@@ -148,7 +150,7 @@ func (e Entry) explains(has corev1.ResourceRequirements) (evidence float64, ok b
 	switch {
 	case e.isEmpty():
 		return computed, e.Preset == hasAmounts(has)
-	case equal(e.amounts(), has):
+	case equal(e.Block(), has):
 		return equalAmounts, true
 	}
 	return someAmounts, within(e.Requests, has.Requests) && within(e.Limits, has.Limits)
@@ -165,8 +167,9 @@ func (e Entry) isFallback() bool {
 
 func isSpecific(word string) bool { return !slices.Contains(structural, word) }
 
-func (e Entry) amounts() corev1.ResourceRequirements {
-	return corev1.ResourceRequirements{Requests: e.Requests, Limits: e.Limits}
+// Block returns the requests and limits of an entry.
+func (e Entry) Block() corev1.ResourceRequirements {
+	return corev1.ResourceRequirements{Requests: corev1.ResourceList(e.Requests), Limits: corev1.ResourceList(e.Limits)}
 }
 
 func hasAmounts(r corev1.ResourceRequirements) bool { return len(r.Requests)+len(r.Limits) > 0 }
@@ -184,7 +187,7 @@ func overlaid(base, over corev1.ResourceList) corev1.ResourceList {
 	return out
 }
 
-func within(part, all corev1.ResourceList) bool {
+func within(part Amounts, all corev1.ResourceList) bool {
 	for name, q := range part {
 		if other, set := all[name]; !set || !q.Equal(other) {
 			return false

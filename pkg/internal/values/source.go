@@ -13,6 +13,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/allowlist"
+	"github.com/noderes/kubectl-noderes/pkg/internal/intake"
 	"github.com/noderes/kubectl-noderes/pkg/internal/mask"
 	"github.com/noderes/kubectl-noderes/pkg/internal/objectref"
 )
@@ -40,8 +41,6 @@ type Source struct {
 	Release string `json:"release,omitempty"`
 
 	Object objectref.Object `json:"object,omitzero"`
-	// Resource is the object's plural name with its group, as kubectl takes it.
-	Resource string `json:"resource,omitempty"`
 	// Metadata shows what manages the object in turn.
 	Metadata metav1.ObjectMeta `json:"metadata,omitzero"`
 	// Unread is why the object was not read.
@@ -187,13 +186,15 @@ func Encode(sources []Source) []byte {
 	return append(data, '\n')
 }
 
-// Decode reads the file of a bundle, which is untrusted. The caller has checked its quantities.
+// Decode reads the file of a bundle, which is untrusted.
 func Decode(data []byte) ([]Source, error) {
 	var sources []Source
-	if err := json.Unmarshal(data, &sources); err != nil {
+	data, err := intake.JSON(data)
+	if err != nil || json.Unmarshal(data, &sources) != nil {
 		return nil, errors.New("not a list of values")
 	}
-	for _, s := range sources {
+	for i, s := range sources {
+		sources[i].Metadata = markers(s.Metadata)
 		for _, part := range s.Parts {
 			if len(part.Outline) > maxEntries || !part.Field.valid() || slices.ContainsFunc(part.Outline, Entry.invalid) {
 				return nil, errors.New("a key is invalid")
@@ -208,8 +209,8 @@ func (p Path) valid() bool {
 }
 
 func (e Entry) invalid() bool {
-	for name := range overlaid(e.Requests, e.Limits) {
-		if !resourceName.MatchString(string(name)) {
+	for _, s := range e.Settings {
+		if !isSettingValue(s.Value) {
 			return true
 		}
 	}
@@ -217,8 +218,8 @@ func (e Entry) invalid() bool {
 	return len(e.Path) == 0 || !e.Path.valid() || !allowedText
 }
 
-// Block is a container's resources as a tree.
-func Block(r corev1.ResourceRequirements) Tree {
+// treeOf is a container's resources as a tree.
+func treeOf(r corev1.ResourceRequirements) Tree {
 	block := Tree{}
 	for side, list := range map[string]corev1.ResourceList{"requests": r.Requests, "limits": r.Limits} {
 		for name, q := range list {
@@ -230,12 +231,12 @@ func Block(r corev1.ResourceRequirements) Tree {
 
 // Replacing returns the values that turn one block into another when merged: all of the new one, and null for each key that it lacks.
 func Replacing(from, to corev1.ResourceRequirements) Tree {
-	removed := Block(from)
+	removed := treeOf(from)
 	for _, side := range removed {
 		amounts, _ := side.(Tree)
 		for name := range amounts {
 			amounts[name] = nil
 		}
 	}
-	return Merge(removed, Block(to))
+	return Merge(removed, treeOf(to))
 }

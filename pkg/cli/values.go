@@ -1,0 +1,105 @@
+package cli
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"regexp"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/values"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+)
+
+// valuesOptions are the values files of Helm releases.
+type valuesOptions struct {
+	args []string
+	// outline is what is kept of them, once they were read.
+	outline []byte
+}
+
+func (o *valuesOptions) addFlag(cmd *cobra.Command) {
+	cmd.PersistentFlags().Var(repeated{&o.args, "file"}, "values",
+		"Helm values in which to find the key of a fix, as from helm get values --all; - is standard input, and RELEASE=FILE names the release. Can be repeated")
+}
+
+var releaseAndFile = regexp.MustCompile(`^([a-z0-9][a-z0-9.-]{0,52})=(.+)$`)
+
+func splitValuesArg(arg string) (release, file string) {
+	if m := releaseAndFile.FindStringSubmatch(arg); m != nil {
+		return m[1], m[2]
+	}
+	return "", arg
+}
+
+// validate rejects a second reader of standard input. others are the files of the command's other flags.
+func (o *valuesOptions) validate(others ...string) error {
+	readers := 0
+	for _, arg := range o.args {
+		if _, file := splitValuesArg(arg); file == "-" {
+			readers++
+		}
+	}
+	if readers > 1 || (readers == 1 && slices.Contains(others, "-")) {
+		return errors.New("standard input can be read only once: save the values to a file")
+	}
+	return nil
+}
+
+// read reduces the files, so that a mistake in them is reported before any cluster is read.
+func (o *valuesOptions) read(in io.Reader) error {
+	if o.outline != nil {
+		return nil
+	}
+	trees := map[string]values.Tree{}
+	for _, arg := range o.args {
+		release, file := splitValuesArg(arg)
+		tree, err := readValues(in, file)
+		if err != nil {
+			return fmt.Errorf("--values=%s: %w", arg, err)
+		}
+		trees[release] = values.Merge(trees[release], tree)
+	}
+	var sources []values.Source
+	for _, release := range slices.Sorted(maps.Keys(trees)) {
+		outline, err := values.Reduce(trees[release])
+		if err != nil {
+			return fmt.Errorf("--values: %w", err)
+		}
+		sources = append(sources, values.Source{Release: release, Parts: []values.Part{{Outline: outline}}})
+	}
+	o.outline = values.Encode(sources)
+	return nil
+}
+
+func readValues(in io.Reader, file string) (values.Tree, error) {
+	if file != "-" {
+		f, err := os.Open(file)
+		if err != nil {
+			return nil, errors.Unwrap(err) // without the path, which the caller adds
+		}
+		defer f.Close()
+		in = f
+	}
+	data, err := io.ReadAll(io.LimitReader(in, values.MaxBytes+1))
+	switch {
+	case err != nil:
+		return nil, err
+	case file == "-" && len(bytes.TrimSpace(data)) == 0:
+		return nil, errors.New("standard input is empty: did the command before it fail?")
+	}
+	return values.Parse(data)
+}
+
+// addTo gives a snapshot the values, in place of any that it was saved with.
+func (o *valuesOptions) addTo(s *snapshot.Snapshot) *snapshot.Snapshot {
+	if s == nil || o.outline == nil {
+		return s
+	}
+	return s.WithValues(o.outline)
+}

@@ -1,0 +1,134 @@
+package collect
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/objectref"
+	"github.com/noderes/kubectl-noderes/pkg/internal/values"
+)
+
+// maxManagerDepth bounds the chain from a pod to an operator's resources and on to their Application.
+const maxManagerDepth = 4
+
+// argoNamespaces are where Argo CD is usually installed. They are tried if Applications cannot be listed in all namespaces.
+var argoNamespaces = []string{"argocd", "openshift-gitops"}
+
+// managersOf reads in the background the custom resources that an object is generated from, and keeps their outlines. One that cannot
+// be read is no gap of the report: it matters only to a fix, which says so.
+func (c *collector) managersOf(ctx context.Context, object *metav1.ObjectMeta, depth int) {
+	if c.objectsOnly || depth == maxManagerDepth {
+		return
+	}
+	for _, ref := range values.References(object) {
+		if segments(ref.Name, cmp.Or(ref.Namespace, "any"), ref.GroupResource().Group) != nil || !c.first("manager "+ref.APIVersion+" "+ref.String()) {
+			continue
+		}
+		c.work.Go(func() {
+			source := c.manager(ctx, ref)
+			c.mu.Lock()
+			c.managers = append(c.managers, source)
+			c.mu.Unlock()
+			if !source.HoldsValues() { // an Application that another one applies is still where its values are
+				c.managersOf(ctx, &source.Metadata, depth+1)
+			}
+		})
+	}
+}
+
+func (c *collector) manager(ctx context.Context, ref objectref.Object) values.Source {
+	var source values.Source
+	var data []byte
+	api, resource, err := c.discover(ctx, ref)
+	if err == nil {
+		data, err = c.customObject(ctx, api, resource, ref)
+	}
+	if err == nil {
+		source, err = values.FromObject(data)
+	}
+	switch {
+	case err == nil:
+		return source
+	case hasStatus(err, http.StatusForbidden):
+		return values.Source{Object: ref, Unread: fmt.Sprintf("RBAC denies get %s.%s", cmp.Or(resource.Name, ref.GroupResource().Resource), ref.GroupResource().Group)}
+	case hasStatus(err, http.StatusNotFound), errors.Is(err, errNoManager):
+		return values.Source{Object: ref, Unread: errNoManager.Error()}
+	}
+	_, detail := reasonOf(err, "")
+	return values.Source{Object: ref, Unread: detail}
+}
+
+var errNoManager = errors.New("it was not found in this cluster")
+
+// discover returns the path of the reference's API version, or else of the preferred one, and the resource of its kind.
+func (c *collector) discover(ctx context.Context, ref objectref.Object) (api string, resource metav1.APIResource, err error) {
+	group, version, _ := strings.Cut(ref.APIVersion, "/")
+	api = "/apis/" + url.PathEscape(group)
+	if version == "" {
+		var served metav1.APIGroup
+		if err := c.getJSON(ctx, api, nil, &served); err != nil {
+			return "", resource, err
+		}
+		version = served.PreferredVersion.Version
+	}
+	var list metav1.APIResourceList
+	api += "/" + url.PathEscape(version)
+	if err = segments(version); err == nil {
+		err = c.getJSON(ctx, api, nil, &list)
+	}
+	for _, r := range list.APIResources {
+		if r.Kind == ref.Kind && segments(r.Name) == nil { // a subresource has a slash
+			return api, r, nil
+		}
+	}
+	return "", resource, cmp.Or(err, errNoManager)
+}
+
+func (c *collector) customObject(ctx context.Context, api string, resource metav1.APIResource, ref objectref.Object) ([]byte, error) {
+	plural := "/" + url.PathEscape(resource.Name)
+	in := func(namespace string) ([]byte, error) {
+		return c.client.get(ctx, api+"/namespaces/"+url.PathEscape(namespace)+plural+"/"+url.PathEscape(ref.Name), nil)
+	}
+	switch {
+	case !resource.Namespaced:
+		return c.client.get(ctx, api+plural+"/"+url.PathEscape(ref.Name), nil)
+	case ref.Namespace != "":
+		return in(ref.Namespace)
+	}
+	var list struct{ Items []json.RawMessage }
+	err := c.getJSON(ctx, api+plural, url.Values{"fieldSelector": {"metadata.name=" + ref.Name}}, &list)
+	if err == nil && len(list.Items) == 1 {
+		return list.Items[0], nil
+	}
+	for _, namespace := range argoNamespaces {
+		if data, err := in(namespace); err == nil {
+			return data, nil
+		}
+	}
+	return nil, cmp.Or(err, errNoManager)
+}
+
+func (c *collector) getJSON(ctx context.Context, path string, query url.Values, into any) error {
+	data, err := c.client.get(ctx, path, query)
+	if err == nil && json.Unmarshal(data, into) != nil {
+		return errors.New("the response is not valid JSON")
+	}
+	return err
+}
+
+// redactValues drops from a stored outline whatever is not a part of one.
+func redactValues(data []byte) []byte {
+	sources, err := values.Decode(data)
+	if err != nil {
+		return []byte("{}\n") // as unreadable as it was
+	}
+	return values.Encode(sources)
+}

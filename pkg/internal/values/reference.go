@@ -1,0 +1,44 @@
+package values
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/objectref"
+)
+
+// References returns the custom resources that an object may be generated from: its owner, and the Application or HelmRelease that
+// applies it. For the last two, APIVersion has only the group, and an Application's namespace is usually unknown.
+func References(m *metav1.ObjectMeta) (refs []objectref.Object) {
+	marker := func(key string) string { return cmp.Or(m.Annotations[key], m.Labels[key]) }
+	for _, owner := range m.OwnerReferences {
+		if group, _, grouped := strings.Cut(owner.APIVersion, "/"); grouped && strings.Contains(group, ".") {
+			refs = append(refs, objectref.Object{APIVersion: owner.APIVersion, Kind: owner.Kind, Namespace: m.Namespace, Name: owner.Name})
+		}
+	}
+	application, _, _ := strings.Cut(cmp.Or(marker("argocd.argoproj.io/tracking-id"), marker("argocd.argoproj.io/instance")), ":")
+	if slices.ContainsFunc(m.ManagedFields, func(e metav1.ManagedFieldsEntry) bool { return strings.HasPrefix(e.Manager, "argocd-") }) {
+		application = cmp.Or(application, m.Labels["app.kubernetes.io/instance"])
+	}
+	if application != "" {
+		ref := objectref.Object{APIVersion: applicationGroup + "/", Kind: Application, Name: application}
+		if namespace, name, qualified := strings.Cut(application, "_"); qualified { // outside Argo CD's own namespace
+			ref.Namespace, ref.Name = namespace, name
+		}
+		refs = append(refs, ref)
+	}
+	if name := marker(helmReleaseGroup + "/name"); name != "" {
+		refs = append(refs, objectref.Object{APIVersion: helmReleaseGroup + "/", Kind: HelmRelease, Namespace: cmp.Or(marker(helmReleaseGroup+"/namespace"), m.Namespace), Name: name})
+	}
+	return refs
+}
+
+// Is reports whether the source is the object that a reference means.
+func (s Source) Is(ref objectref.Object) bool {
+	sameType := s.Object.Kind == ref.Kind && s.Object.GroupResource().Group == ref.GroupResource().Group
+	sameNamespace := s.Object.Namespace == ref.Namespace || s.Object.Namespace == "" || ref.Namespace == ""
+	return sameType && sameNamespace && s.Object.Name == ref.Name
+}
