@@ -34,7 +34,7 @@ func (s Steps) Instructions(i int) (sentence, yaml string) {
 	step := s[i]
 	switch {
 	case step.Instruction != "":
-		return step.Instruction, ""
+		return step.Instruction, step.YAML
 	case !step.IsManual():
 		return "", ""
 	}

@@ -30,6 +30,9 @@ type Step struct {
 	// Instruction, Place and Sets describe a step without a command: what to do, where, and the setting that it changes.
 	Instruction, Place string
 	Sets               *FieldChange
+	// YAML and Aid go with an Instruction: what to paste, and a command that the user completes or that finds what to do.
+	YAML string
+	Aid  Steps
 
 	// Undo, Final and Transient describe a step whose undo does not follow from its edits. Undo reverts it, Final is a sentence on what cannot
 	// be reverted, and a Transient step changes no setting.

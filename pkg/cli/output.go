@@ -28,6 +28,7 @@ const (
 	formatMarkdown = "markdown"
 	formatName     = "name"
 	formatPatch    = "patch"
+	formatValues   = "values"
 	formatPrices   = "prices"
 	formatJUnit    = "junit"
 	formatCSV      = "csv"
@@ -71,8 +72,8 @@ func (o *outputOptions) addFlags(cmd *cobra.Command) {
 }
 
 func (o *outputOptions) addReportFlags(cmd *cobra.Command) {
-	o.addFormatFlags(cmd, "text, wide (all evidence), markdown, html, name, patch, junit, json, yaml",
-		formatText, formatWide, formatMarkdown, formatHTML, formatName, formatPatch, formatJUnit, formatJSON, formatYAML, formatJSONPath)
+	o.addFormatFlags(cmd, "text, wide (all evidence), markdown, html, name, patch, values, junit, json, yaml",
+		formatText, formatWide, formatMarkdown, formatHTML, formatName, formatPatch, formatValues, formatJUnit, formatJSON, formatYAML, formatJSONPath)
 }
 
 func (o *outputOptions) addFailOnFlag(cmd *cobra.Command) {
@@ -164,7 +165,7 @@ func validateFormat(output string, allowed ...string) error {
 
 // forPrograms says whether the output is read by a program.
 func (o *outputOptions) forPrograms() bool {
-	return isTemplateFormat(o.output) || slices.Contains([]string{formatJSON, formatYAML, formatName, formatPatch, formatPrices, formatJUnit, formatCSV, formatJSONL, formatMetrics}, o.output)
+	return isTemplateFormat(o.output) || slices.Contains([]string{formatJSON, formatYAML, formatName, formatPatch, formatValues, formatPrices, formatJUnit, formatCSV, formatJSONL, formatMetrics}, o.output)
 }
 
 // write shows reports of one kind as one document: the bare report if one
@@ -190,6 +191,8 @@ func (o *outputOptions) reports(w io.Writer, reports []report.Report) error {
 		return render.Names(w, reports)
 	case formatPatch:
 		return render.Patches(w, reports)
+	case formatValues:
+		return render.Values(w, reports)
 	case formatJUnit:
 		return render.JUnit(w, reports)
 	}

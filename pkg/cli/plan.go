@@ -65,8 +65,8 @@ func NewCmdPlan(streams genericiooptions.IOStreams) *cobra.Command {
 	o.values.addFlag(cmd)
 	o.cluster.addConnectionFlags(cmd) // reads no node
 	o.addFailOnFlag(cmd)
-	o.addFormatFlags(cmd, "text, wide (with the commands), markdown, html, patch, prices (a file for --prices), json, yaml",
-		formatText, formatWide, formatMarkdown, formatHTML, formatPatch, formatPrices, formatJSON, formatYAML, formatJSONPath)
+	o.addFormatFlags(cmd, "text, wide (with the commands), markdown, html, patch, values, prices (a file for --prices), json, yaml",
+		formatText, formatWide, formatMarkdown, formatHTML, formatPatch, formatValues, formatPrices, formatJSON, formatYAML, formatJSONPath)
 	o.karpenter.addFlags(cmd)
 	o.karpenter.addPriceFlags(cmd)
 	o.manifests.addFlags(cmd, "string", "NodePools, PodDisruptionBudgets, Deployments, StatefulSets and HPAs to simulate before they are applied")
@@ -168,6 +168,8 @@ func (o *planOptions) show(w io.Writer, r report.Report) error {
 			o.asked = append(o.asked, flagWords("-n", o.namespaceFlag)...)
 		}
 		return o.page(w, []report.Report{r}, nil)
+	case formatValues:
+		return render.Values(w, []report.Report{r})
 	case formatPatch:
 		return render.PlanPatches(w, r)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/managed"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -20,10 +21,14 @@ import (
 func settleFixes(s *snapshot.Snapshot, findings []report.Finding) {
 	checkPodFixes(nil, findings) // reports of nodes and whatif have fixes for pods too
 	access := sync.OnceValue(func() facts.Access { return facts.ReadAccess(s) })
+	router := managed.NewRouter(s, allSteps(findings))
 	for i := range findings {
 		remedies := slices.Clone(findings[i].Remedies) // findings can share them
 		for j, r := range remedies {
-			switch r = fix.CheckReplicas(s, nodefix.OnPlatform(s, nodefix.WithKubeletSteps(s, r))); {
+			if r = fix.CheckReplicas(s, nodefix.OnPlatform(s, nodefix.WithKubeletSteps(s, r))); !check.Failed(r) {
+				r, _ = router.Route(findings[i].Subject, r)
+			}
+			switch {
 			case check.Failed(r):
 				r = report.Remedy{Summary: r.Summary, Check: r.Check}
 			case r.Check != nil && r.Check.Reason == reasonPoolFromFile: // the snapshot does not have what it edits
@@ -45,6 +50,9 @@ func settleFixes(s *snapshot.Snapshot, findings []report.Finding) {
 			}
 			r.Undo, r.Cautions = fix.NewUndoer(before).Undo(r.Steps, r.Cautions)
 			r.Undo = fix.UndoSettings(r.Undo, r.Settings)
+			if r.Undo != nil && r.Values != nil {
+				r.Undo.Values = r.Values.Undo
+			}
 			if r.Changes == nil {
 				r.Changes = fix.Changes(before, findings[i].Subject, r)
 			}
@@ -52,6 +60,15 @@ func settleFixes(s *snapshot.Snapshot, findings []report.Finding) {
 		}
 		findings[i].Remedies = remedies
 	}
+}
+
+func allSteps(findings []report.Finding) (all change.Steps) {
+	for _, f := range findings {
+		for _, r := range f.Remedies {
+			all = append(all, r.Steps...)
+		}
+	}
+	return all
 }
 
 // resolved gives each JSON patch the merge patch with the same effect, which -o patch prints.

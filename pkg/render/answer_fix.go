@@ -61,6 +61,8 @@ func (p *page) fix(a report.Answer) {
 // ShownStep is a step of a fix with its label, such as "Step 2". The label of a fix's only command is empty.
 type ShownStep struct{ Label, Text, Command, YAML string }
 
+const runText = "Run:"
+
 // StepsOf numbers the steps of a fix and marks the manual ones. Commands that do the whole fix are one step.
 func StepsOf(f report.Fix) []ShownStep {
 	switch {
@@ -71,7 +73,7 @@ func StepsOf(f report.Fix) []ShownStep {
 	}
 	var out []ShownStep
 	for i, step := range f.Steps {
-		text := "Run:"
+		text := runText
 		if step.Manual != "" {
 			text = "By hand: " + step.Manual
 		}
@@ -83,7 +85,7 @@ func StepsOf(f report.Fix) []ShownStep {
 func (p *page) steps(steps []ShownStep) {
 	for _, step := range steps {
 		oneLine := !strings.Contains(step.Command, "\n") && lipgloss.Width(step.Command) <= p.style.Width-2-labelCells
-		if step.Label != "" && step.Command != "" && oneLine {
+		if step.Text == runText && oneLine {
 			p.verbatim(2, step.Label, labelCells, p.palette.command, step.Command)
 			continue
 		}
@@ -199,5 +201,5 @@ func fixInLines(f report.Fix) string {
 
 // FixOf is a remedy in the form of an answer's fix.
 func FixOf(m report.Remedy) report.Fix {
-	return report.Fix{Summary: m.Summary, NoChange: m.NoChange, Command: m.Command, Changes: m.Changes, Steps: m.Procedure, Caution: m.Caution, Check: m.Check, Undo: m.Undo}
+	return report.Fix{Summary: m.Summary, NoChange: m.NoChange, Command: m.Command, Changes: m.Changes, Steps: m.Procedure, Caution: m.Caution, Check: m.Check, Undo: m.Undo, Values: m.Values}
 }

@@ -105,7 +105,7 @@ func planWide(r report.Report, s Style) *page {
 		if len(step.Requests) > 0 {
 			p.block(2, planLowered(step), 1)
 		}
-		for _, line := range append(commandLines(step.Command, p.style.commandWidth(2)), strings.Split(step.YAML, "\n")...) {
+		for _, line := range append(commandLines(step.Command, p.style.commandWidth(2)), strings.Split(ManualBlock(step), "\n")...) {
 			p.line(2, p.palette.command, Escape(line))
 		}
 		p.undo(2, len("Undo")+gap, step.Undo)

@@ -28,7 +28,7 @@ func PlanMarkdown(w io.Writer, r report.Report) error {
 	paragraphs("**Warning:** ", append(planWarnings(r, planAll.warnings), planGaps(r)...))
 	for i, step := range plan.Steps {
 		planTable(&b, planLowered(step))
-		for _, block := range [][2]string{{"sh", step.Command}, {"yaml", step.YAML}} {
+		for _, block := range [][2]string{{"sh", step.Command}, {"yaml", ManualBlock(step)}} {
 			if block[1] != "" {
 				fence(&b, block[0], fmt.Sprintf("# Step %d\n%s", i+1, strings.TrimSuffix(escapeLines(block[1]), "\n")))
 			}

@@ -12,6 +12,9 @@ func UndoText(u *report.Undo) (sentences, script string) {
 	if u == nil {
 		return "", ""
 	}
+	if u.Values != "" {
+		return strings.Join(strings.Fields("Apply these values in the same way. "+u.Manual+" "+u.Irreversible), " "), strings.TrimSuffix(u.Values, "\n")
+	}
 	var lines []string
 	if u.Command != "" {
 		lines = append(lines, u.Command)

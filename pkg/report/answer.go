@@ -59,7 +59,9 @@ type Fix struct {
 	// Settings are those of [Remedy].
 	Settings []Setting `json:"settings,omitempty"`
 	Check    *Check    `json:"check,omitempty"`
-	// YAML is the change as a block to paste into the chart's values, the manifest or the custom resource that Summary names.
+	// Values is that of [Remedy].
+	Values *Values `json:"values,omitempty"`
+	// YAML has the changed fields of a managed object. In a chart they go below a key that only Values names.
 	YAML string `json:"yaml,omitempty"`
 	Undo *Undo  `json:"undo,omitempty"`
 	// Verify is the command that checks whether the applied fix worked.
@@ -71,6 +73,8 @@ type Undo struct {
 	// Command restores the old values. A fix without a command has only Edits.
 	Command string        `json:"command,omitempty"`
 	Edits   []change.Edit `json:"edits,omitempty"`
+	// Values is a values file that restores them, for a fix in a chart.
+	Values string `json:"values,omitempty"`
 	// Manual says how to restore the settings of the program, which no command reaches.
 	Manual string `json:"manual,omitempty"`
 	// Condition says when Command is right, if it is not always.

@@ -60,6 +60,7 @@ func (r *Report) eachCommand(visit func(command *string)) {
 	}
 	for _, step := range r.planSteps() {
 		visit(&step.Command)
+		steps(step.Manual)
 		undo(step.Undo)
 	}
 	if r.Verification != nil {

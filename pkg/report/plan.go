@@ -104,6 +104,9 @@ type PlanStep struct {
 	// YAML is the change to paste into the source of objects that Helm or GitOps manages.
 	YAML  string        `json:"yaml,omitempty"`
 	Edits []change.Edit `json:"edits,omitempty"`
+	// Manual are the steps without a command, and Values the keys of each chart that they change.
+	Manual []Step   `json:"manual,omitempty"`
+	Values []Values `json:"values,omitempty"`
 	// Undo restores the state after the step before.
 	Undo *Undo `json:"undo,omitempty"`
 	// After is the size of all NodePools once this step and those before it have settled, and Saves the difference to the step before.

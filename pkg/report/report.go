@@ -230,6 +230,9 @@ type Remedy struct {
 	Changes []change.FieldChange `json:"changes,omitempty"`
 	// Procedure is set if Command is not the whole fix. It has all steps in their order.
 	Procedure []Step `json:"steps,omitempty"`
+	// Values is set if the key of a managed object was found. Routed marks a remedy for which it was searched.
+	Values *Values `json:"values,omitempty"`
+	Routed bool    `json:"-"`
 	// Steps are the fix as data. Command, Patch and Edits are derived from them.
 	Steps   change.Steps  `json:"-"`
 	Command string        `json:"command,omitempty"`
@@ -272,6 +275,8 @@ type Setting struct {
 	ByCommand bool `json:"byCommand,omitempty"`
 	// Instruction is the manual step that makes it, together with the other settings in its place.
 	Instruction string `json:"-"`
+	// InStep is set if one of the remedy's steps makes the setting.
+	InStep bool `json:"-"`
 }
 
 // Outcome is the result of checking a fix before it is shown.

@@ -229,3 +229,13 @@ func (id identity) isCalled(name Fingerprint) bool {
 	}
 	return false
 }
+
+// isComponent reports whether the target has a name beyond those of its release and chart.
+func (id identity) isComponent() bool {
+	for word, score := range id.words {
+		if score == namesComponent && !slices.Contains(slices.Concat(roles, structural, wordsOf(id.Release)), word) {
+			return true
+		}
+	}
+	return false
+}

@@ -279,3 +279,6 @@ func (e *Entry) asField(key string, value any) bool {
 }
 
 func (e Entry) isEmpty() bool { return len(e.Requests)+len(e.Limits) == 0 }
+
+// HasValue reports whether the entry has amounts or settings, which tie it to a container more firmly than its path does.
+func (e Entry) HasValue() bool { return !e.isEmpty() || len(e.Settings) > 0 }

@@ -206,7 +206,12 @@ func (o Outline) Setting(t Target, name, value string) Match {
 
 // Field finds a count with its present value, or, with an empty value, the pod annotations.
 func (o Outline) Field(t Target, kind Kind, value string) Match {
-	return o.find(t, func(e Entry) bool { return e.Kind == kind && e.Text == value })
+	m := o.find(t, func(e Entry) bool { return e.Kind == kind && e.Text == value })
+	// Such values are too common to show that a key at the root also serves a component with a name of its own.
+	if m.Sure && identify(t).affinity(m.Entries[0]).score <= 0 {
+		m.Sure = !identify(t).isComponent()
+	}
+	return m
 }
 
 func (o Outline) find(t Target, hasValue func(Entry) bool) Match {

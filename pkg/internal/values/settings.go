@@ -15,6 +15,19 @@ type Setting struct {
 	Value string `json:"value"`
 }
 
+// String is the setting as it is usually written.
+func (s Setting) String() string {
+	switch {
+	case s.Name == heapSize:
+		return s.Value
+	case spellings()[bare(s.Name)].Form == program.Joined:
+		return s.Name + s.Value
+	case spellings()[bare(s.Name)].Form == program.Variable, strings.HasPrefix(s.Name, "-"):
+		return s.Name + "=" + s.Value
+	}
+	return s.Name + " " + s.Value
+}
+
 // heapSize stands for any setting of the heap, for keys such as heapSize from which a chart writes the flags.
 const heapSize = "heap"
 

@@ -153,6 +153,14 @@ func (p Path) String() string {
 // InList reports whether the path passes through a list. Helm and merge patches replace a list whole.
 func (p Path) InList() bool { return slices.ContainsFunc(p, isItem) }
 
+// Whole is the path up to its first list, which is the smallest value that a values file can replace.
+func (p Path) Whole() Path {
+	if i := slices.IndexFunc(p, isItem); i >= 0 {
+		return p[:i]
+	}
+	return p
+}
+
 // Pointer is the path in a JSON patch.
 func (p Path) Pointer() string {
 	var b strings.Builder

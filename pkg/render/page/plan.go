@@ -40,7 +40,7 @@ func (d *writer) plan(r report.Report, v render.View) {
 		d.begin("cause", "Step "+strconv.Itoa(i+1)+": "+step.Summary)
 		d.tables(text.Lowered[i], "")
 		d.command(step.Command)
-		d.command(strings.TrimSuffix(step.YAML, "\n"))
+		d.command(strings.TrimSuffix(render.ManualBlock(step), "\n"))
 		for _, caution := range step.Cautions {
 			d.labelled("Warning", caution)
 		}

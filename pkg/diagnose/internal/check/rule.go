@@ -99,8 +99,8 @@ func procedure(r report.Remedy) (out []report.Step) {
 		return nil
 	}
 	for i, s := range r.Settings {
-		samePlace := func(other report.Setting) bool { return other.Where == s.Where }
-		if slices.ContainsFunc(r.Settings[:i], samePlace) {
+		samePlace := func(other report.Setting) bool { return other.Where == s.Where && !other.InStep }
+		if s.InStep || slices.ContainsFunc(r.Settings[:i], samePlace) {
 			continue
 		}
 		var arguments []string
@@ -113,7 +113,7 @@ func procedure(r report.Remedy) (out []report.Step) {
 	}
 	for i, step := range r.Steps {
 		if manual, yaml := r.Steps.Instructions(i); manual != "" {
-			out = append(out, report.Step{Manual: manual, YAML: yaml})
+			out = append(out, report.Step{Manual: manual, YAML: yaml, Command: step.Aid.String()})
 		} else if len(step.Pipeline) > 0 {
 			out = append(out, report.Step{Command: r.Steps[i : i+1].String()})
 		}

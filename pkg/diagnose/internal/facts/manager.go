@@ -24,14 +24,17 @@ type Manager struct {
 
 	// release is the tool's own object, such as "Helm release shop".
 	release string
-	// inValues: the object comes from a chart. operator: the tool derives it from a custom resource.
-	inValues, Operator bool
+	// Name is that of the release, or of the Application.
+	Name string
+	// InValues: the object comes from a chart. Operator: the tool derives it from a custom resource.
+	InValues, Operator bool
 }
 
+// Tools that apply objects.
 const (
-	argoCD = "Argo CD"
-	flux   = "Flux"
-	helm   = "Helm"
+	ArgoCD = "Argo CD"
+	Flux   = "Flux"
+	Helm   = "Helm"
 
 	configSync = "Config Sync"
 	// OLM is the Operator Lifecycle Manager, which keeps the Deployments of operators as their bundles have them.
@@ -84,6 +87,14 @@ func (c *Pod) Manager() Manager {
 // Known reports whether something manages the object.
 func (m Manager) Known() bool { return m.Tool != "" || m.Owner != nil }
 
+// Release names the tool's own object, such as "Helm release shop".
+func (m Manager) Release() string { return m.release }
+
+// SyncsManifests reports whether a GitOps tool applies the object, which may come from a chart.
+func (m Manager) SyncsManifests() bool {
+	return m.Tool == ArgoCD || m.Tool == Flux || m.Tool == configSync
+}
+
 // Source describes where to edit the object, "" if a kubectl command lasts.
 func (m Manager) Source(object string) string {
 	var where string
@@ -96,9 +107,9 @@ func (m Manager) Source(object string) string {
 		return m.editable + ", from which " + object + " is generated"
 	case m.Owner != nil:
 		where = m.name()
-	case m.Tool == flux && m.inValues:
+	case m.Tool == Flux && m.InValues:
 		where = "spec.values of " + m.release
-	case m.inValues:
+	case m.InValues:
 		where = "the values of " + m.release
 	case m.release != "":
 		where = "the source of " + m.release
@@ -114,9 +125,9 @@ func (m Manager) Warning(object string) report.Cautions {
 	switch {
 	case !m.Known():
 		return nil
-	case m.Tool == helm:
+	case m.Tool == Helm:
 		advice = "change its values too, or the next upgrade reverts it."
-	case m.Tool == argoCD, m.Tool == flux, m.Tool == configSync:
+	case m.SyncsManifests():
 		advice = "change it in Git too, or the next sync reverts it."
 	}
 	return report.Warn(report.CautionReverted, fmt.Sprintf("%s manages %s: %s", check.Sentence(m.name()), object, advice))
@@ -131,9 +142,9 @@ func (m Manager) Redirect(object string) report.Cautions {
 		return nil
 	case m.Tool == OLM:
 		otherwise = "."
-	case m.Tool == helm:
+	case m.Tool == Helm:
 		otherwise = ", or the next upgrade reverts it."
-	case m.Tool == argoCD, m.Tool == flux, m.Tool == configSync:
+	case m.SyncsManifests():
 		otherwise = ", or the next sync reverts it."
 	}
 	return report.Warn(report.CautionReverted, "Make the change in "+m.Source(object)+otherwise)
@@ -224,20 +235,22 @@ func (all markers) manager() Manager {
 	switch {
 	case all.has("argocd.argoproj.io/tracking-id", "argocd.argoproj.io/instance"):
 		application, _, _ := strings.Cut(all.first("argocd.argoproj.io/tracking-id", "argocd.argoproj.io/instance"), ":")
-		return Manager{Tool: argoCD, release: named("Argo CD Application", application)}
+		return Manager{Tool: ArgoCD, Name: application, release: named("Argo CD Application", application)}
 	case all.has("helm.toolkit.fluxcd.io/name"):
-		return Manager{Tool: flux, inValues: true, release: named("Flux HelmRelease", all.first("helm.toolkit.fluxcd.io/name"))}
+		name := all.first("helm.toolkit.fluxcd.io/name")
+		return Manager{Tool: Flux, InValues: true, Name: name, release: named("Flux HelmRelease", name)}
 	case all.has("kustomize.toolkit.fluxcd.io/name"):
-		return Manager{Tool: flux, release: named("Flux Kustomization", all.first("kustomize.toolkit.fluxcd.io/name"))}
+		return Manager{Tool: Flux, release: named("Flux Kustomization", all.first("kustomize.toolkit.fluxcd.io/name"))}
 	case all.writtenBy("argocd-controller", "argocd-application-controller"): // it tracks by a label that Helm charts have too
-		return Manager{Tool: argoCD, release: named("Argo CD Application", all.first("app.kubernetes.io/instance"))}
+		name := all.first("app.kubernetes.io/instance")
+		return Manager{Tool: ArgoCD, Name: name, release: named("Argo CD Application", name)}
 	case all.has("configmanagement.gke.io/managed") && !all.is("configmanagement.gke.io/managed", "disabled"), all.is(managedBy, "configmanagement.gke.io"):
 		return Manager{Tool: configSync, release: "the RootSync or RepoSync of Config Sync"}
 	case all.writtenBy("helm"), all.has("helm.sh/chart", "meta.helm.sh/release-name"), all.is(managedBy, "Helm"), all.is("heritage", "Helm"), all.is("heritage", "Tiller"):
 		if name := all.first("meta.helm.sh/release-name", "app.kubernetes.io/instance", "release"); name != "" {
-			return Manager{Tool: helm, inValues: true, release: "Helm release " + name}
+			return Manager{Tool: Helm, InValues: true, Name: name, release: "Helm release " + name}
 		}
-		return Manager{Tool: helm, inValues: true, release: "a Helm release"}
+		return Manager{Tool: Helm, InValues: true, release: "a Helm release"}
 	case all.has("olm.operatorNamespace", "olm.owner"):
 		return Manager{Tool: OLM}
 	case all.is("addonmanager.kubernetes.io/mode", "Reconcile"):

@@ -17,9 +17,11 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/managed"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
@@ -115,10 +117,20 @@ func (s *search) propose(out *report.Plan) *outcome {
 	s.findOversized()
 	steps, useless := s.run()
 	at, undoer := s.start, fix.NewUndoer(s.facts.Snap)
+	var all change.Steps
+	for _, st := range steps {
+		all = all.Then(st.steps)
+	}
+	router := managed.NewRouter(s.facts.Snap, all)
 	for _, st := range steps {
 		r, usage := s.describe(st.fixes)
 		out.Usage = cmp.Or(usage, out.Usage)
 		r.Undo, r.Warnings = undoer.Undo(st.steps, r.Warnings)
+		routed, located := router.Route(report.Subject{}, report.Remedy{Steps: st.steps, Cautions: r.Warnings})
+		if routed.Routed {
+			r.Manual = slices.DeleteFunc(check.Spelled(routed).Procedure, func(step report.Step) bool { return step.Manual == "" })
+		}
+		r.Values, r.Warnings = located, routed.Cautions
 		r.Command, r.YAML, r.Edits = st.steps.String(), st.steps.Snippet(), st.steps.Edits()
 		out.Steps, out.Severity, at = append(out.Steps, completed(r, at, st.outcome)), report.Info, st.outcome
 	}

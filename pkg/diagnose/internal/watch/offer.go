@@ -129,6 +129,6 @@ func verified(c *facts.Pod, r report.Remedy) (workload.Ref, bool) {
 	if o == nil {
 		return ref, len(r.Settings) > 0 && metav1.GetControllerOfNoCopy(c.Object) == nil
 	}
-	changes := len(r.Settings) > 0 || slices.ContainsFunc(edits, func(e change.Edit) bool { return e.Object == o.Object })
+	changes := len(r.Settings) > 0 || r.Values != nil || slices.ContainsFunc(edits, func(e change.Edit) bool { return e.Object == o.Object })
 	return refOf(o.Object), changes && o.Kind != workload.Job.Kind
 }

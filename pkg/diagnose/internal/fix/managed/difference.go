@@ -1,0 +1,166 @@
+package managed
+
+import (
+	"encoding/json"
+	"maps"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
+	"k8s.io/apimachinery/pkg/util/intstr"
+	"k8s.io/apimachinery/pkg/util/strategicpatch"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/internal/values"
+)
+
+// difference is an edit, split into the parts that have a key of their own in values.
+type difference struct {
+	resizes     []resize
+	settings    []setting
+	counts      []count
+	annotations map[string]any // nil removes one
+	// other is set if it also changes fields that are not searched, such as a probe.
+	other bool
+}
+
+type resize struct {
+	container string
+	old, new  corev1.ResourceRequirements
+}
+
+// setting is a program's setting. old is "" if the pod's spec does not have it.
+type setting struct {
+	container, name, old, new string
+	// variable is the one that the edit sets. It is "" for a setting of the remedy, which index then identifies.
+	variable string
+	index    int
+}
+
+// count is a number of replicas, or a bound of a PodDisruptionBudget. nil is unset.
+type count struct {
+	kind     values.Kind
+	old, new *intstr.IntOrString
+}
+
+func (d difference) searchable() bool {
+	return len(d.resizes)+len(d.settings)+len(d.counts)+len(d.annotations) > 0
+}
+
+func (o *object) difference(e change.Edit) (d difference) {
+	var patch values.Tree
+	if e.Type == change.TypeJSON || json.Unmarshal(e.Patch, &patch) != nil {
+		return difference{other: true}
+	}
+	if template := templateIn(e.Object, patch); template != nil {
+		return o.templateDifference(template)
+	}
+	spec, _ := patch["spec"].(values.Tree)
+	var after fields
+	_ = json.Unmarshal(e.Patch, &after) // a field of another type is left unset, and counts as other
+	for _, field := range slices.Sorted(maps.Keys(spec)) {
+		if old, isCount := o.counts()[values.Kind(field)]; !isCount {
+			d.other = true
+		} else if changed := after.counts()[values.Kind(field)]; !equality.Semantic.DeepEqual(old, changed) {
+			d.counts = append(d.counts, count{values.Kind(field), old, changed})
+		}
+	}
+	d.other = d.other || !d.searchable()
+	return d
+}
+
+// templateIn returns the part of a patch that changes a pod or a pod template, or nil.
+func templateIn(o change.Object, patch values.Tree) values.Tree {
+	path := []string{"spec", "template"}
+	switch o.Kind {
+	case "Pod":
+		return patch
+	case "NodePool":
+		return nil
+	case "CronJob":
+		path = []string{"spec", "jobTemplate", "spec", "template"}
+	}
+	for _, key := range path {
+		patch, _ = patch[key].(values.Tree)
+	}
+	return patch
+}
+
+func (o *object) templateDifference(patch values.Tree) (d difference) {
+	var after corev1.PodTemplateSpec
+	before, _ := json.Marshal(&o.template)
+	encoded, _ := json.Marshal(patch)
+	patched, err := strategicpatch.StrategicMergePatch(before, encoded, &after)
+	if err != nil || json.Unmarshal(patched, &after) != nil {
+		return difference{other: true}
+	}
+	if metadata, _ := patch["metadata"].(values.Tree); metadata != nil {
+		d.annotations, _ = metadata["annotations"].(values.Tree)
+	}
+	for _, old := range slices.Concat(o.template.Spec.InitContainers, o.template.Spec.Containers) {
+		k := facts.ContainerIn(&after.Spec, old.Name)
+		if k == nil {
+			return difference{other: true}
+		}
+		if !equality.Semantic.DeepEqual(old.Resources, k.Resources) {
+			d.resizes = append(d.resizes, resize{old.Name, old.Resources, k.Resources})
+		}
+		for _, variable := range k.Env {
+			if slices.ContainsFunc(old.Env, func(e corev1.EnvVar) bool { return equality.Semantic.DeepEqual(e, variable) }) {
+				continue
+			}
+			settings := changedSettings(old, variable)
+			d.settings, d.other = append(d.settings, settings...), d.other || len(settings) == 0
+		}
+		k.Resources, k.Env = old.Resources, old.Env
+	}
+	d.other = d.other || !equality.Semantic.DeepEqual(o.template.Spec, after.Spec)
+	return d
+}
+
+// changedSettings lists the settings that a variable gives new values. The old ones may be in another variable, which it overrides.
+func changedSettings(k corev1.Container, variable corev1.EnvVar) (changed []setting) {
+	for _, s := range values.SettingsOf(variable.Name, variable.Value) {
+		if old := presentValue(k, variable.Name, s.Name); old != s.Value {
+			changed = append(changed, setting{container: k.Name, name: s.Name, old: old, new: s.Value, variable: variable.Name})
+		}
+	}
+	return changed
+}
+
+// presentValue is a setting's value in a container's spec, by preference in a variable. It is "" if the spec does not have it.
+func presentValue(k corev1.Container, variable, name string) (value string) {
+	var all, preferred []values.Setting
+	for _, e := range k.Env {
+		if all = append(all, values.SettingsOf(e.Name, e.Value)...); e.Name == variable {
+			preferred = values.SettingsOf(e.Name, e.Value)
+		}
+	}
+	for _, s := range slices.Concat(all, values.SettingsOf("", strings.Join(slices.Concat(k.Command, k.Args), " ")), preferred) {
+		if s.Is(name) {
+			value = s.Value
+		}
+	}
+	return value
+}
+
+// withoutVariables returns the step without its edit of environment variables.
+func withoutVariables(step change.Step) change.Step {
+	e := step.Edits[0]
+	var patch values.Tree
+	if json.Unmarshal(e.Patch, &patch) != nil {
+		return step
+	}
+	spec, _ := templateIn(e.Object, patch)["spec"].(values.Tree)
+	for _, list := range []string{"containers", "initContainers"} {
+		containers, _ := spec[list].([]any)
+		for _, item := range containers {
+			container, _ := item.(values.Tree)
+			delete(container, "env")
+		}
+	}
+	step.Edits = slices.Concat(change.StrategicPatch(e.Object, patch).Edits(), step.Edits[1:])
+	return step
+}

@@ -1,0 +1,160 @@
+package managed
+
+import (
+	"cmp"
+	"encoding/json"
+	"maps"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/internal/values"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
+)
+
+// object is what a fix edits, with all that manages it.
+type object struct {
+	change.Object
+	fields
+	// template is empty for an object without pods.
+	template corev1.PodTemplateSpec
+	// owner is the operator's resource that the object is generated from, if it was read or tried.
+	owner *values.Source
+	// applied is the metadata of what a tool applies, the owner's or else the object's, and manager is that tool.
+	applied *metav1.ObjectMeta
+	manager facts.Manager
+	// deployer is its Application or HelmRelease, if that was read or tried.
+	deployer *values.Source
+}
+
+// fields are those that a fix may change, of any kind.
+type fields struct {
+	Metadata metav1.ObjectMeta
+	Spec     struct {
+		Template    corev1.PodTemplateSpec
+		JobTemplate struct {
+			Spec struct{ Template corev1.PodTemplateSpec }
+		}
+		Replicas, MinReplicas, MinAvailable, MaxUnavailable *intstr.IntOrString
+	}
+}
+
+func (f fields) counts() map[values.Kind]*intstr.IntOrString {
+	return map[values.Kind]*intstr.IntOrString{
+		values.Replicas: f.Spec.Replicas, values.MinReplicas: f.Spec.MinReplicas, values.MinAvailable: f.Spec.MinAvailable, values.MaxUnavailable: f.Spec.MaxUnavailable,
+	}
+}
+
+func (r *Router) podOf(subject report.Subject) *facts.Pod {
+	if subject.Kind != "Pod" {
+		return nil
+	}
+	return r.asFacts(facts.FindNamed(r.snap.Pods, subject.Namespace, subject.Name))
+}
+
+func (r *Router) asFacts(pod *corev1.Pod) *facts.Pod {
+	if pod == nil {
+		return nil
+	}
+	return facts.NewUnreadPod(&facts.Node{Snap: r.snap}, pod)
+}
+
+// objectOf returns the object of a step that belongs in a source, and nil for any other step. subject is the report's pod, if it has one.
+func (r *Router) objectOf(step change.Step, subject *facts.Pod) *object {
+	if !step.InSource || len(step.Edits) == 0 {
+		return nil
+	}
+	target := step.Edits[0].Object
+	if target.Kind == "Pod" {
+		return r.read(target, r.asFacts(facts.FindNamed(r.snap.Pods, target.Namespace, target.Name)))
+	}
+	if subject != nil && subject.Workload() != nil && subject.Workload().Object == target {
+		return r.read(target, subject)
+	}
+	return r.read(target, r.asFacts(cmp.Or(r.snap.Replicas(workload.Subject{Kind: target.Kind, Namespace: target.Namespace, Name: target.Name})...)))
+}
+
+// read takes from the pod, which may be nil, what the snapshot lacks of the object.
+func (r *Router) read(target change.Object, pod *facts.Pod) *object {
+	o := &object{Object: target}
+	if data, err := r.snap.ObjectJSON(target); err == nil {
+		_ = json.Unmarshal(data, &o.fields) // a NodePool's template is of another type, and stays empty
+	}
+	if o.template = o.Spec.Template; target.Kind == "CronJob" {
+		o.template = o.Spec.JobTemplate.Spec.Template
+	}
+	var podObject *corev1.Pod
+	if pod != nil {
+		if podObject = pod.Object; len(o.template.Spec.Containers) == 0 {
+			o.template = asTemplate(pod)
+		}
+		if o.Metadata.Name == "" {
+			o.Metadata = metav1.ObjectMeta{Namespace: target.Namespace, Name: target.Name, Labels: podObject.Labels, Annotations: podObject.Annotations}
+		}
+	}
+	o.applied, o.manager = &o.Metadata, facts.ManagerOf(&o.Metadata, podObject)
+	// An operator copies its resource's labels, so only that resource shows which tool applies it.
+	if o.owner = r.sources().Owner(&o.Metadata); o.owner != nil && o.owner.Unread == "" {
+		o.applied, o.manager = &o.owner.Metadata, facts.ManagerOf(&o.owner.Metadata, nil)
+	}
+	o.deployer = r.sources().Deployer(o.applied)
+	return o
+}
+
+// asTemplate is a pod without the defaults of a LimitRange, which no chart has set.
+func asTemplate(pod *facts.Pod) corev1.PodTemplateSpec {
+	t := corev1.PodTemplateSpec{ObjectMeta: pod.Object.ObjectMeta, Spec: *pod.Object.Spec.DeepCopy()}
+	for _, name := range facts.ContainerNames(pod.Object) {
+		r := facts.ResourcesIn(&t.Spec, name)
+		for resource := range facts.Merged(r.Requests, r.Limits) {
+			if pod.DefaultLimit(name, resource) {
+				delete(r.Limits, resource)
+			}
+			if pod.DefaultRequest(name, resource) {
+				delete(r.Requests, resource)
+			}
+		}
+	}
+	return t
+}
+
+// fromChart reports whether a Helm chart renders the object or its owner.
+func (o *object) fromChart() bool {
+	switch {
+	case o.manager.Tool != facts.ArgoCD:
+		return o.manager.InValues
+	case o.deployer != nil && o.deployer.Unread == "":
+		return len(o.deployer.Parts) > 0
+	}
+	labels := o.labels()
+	name, _ := values.Chart(labels)
+	return name != "" || labels["app.kubernetes.io/managed-by"] == "Helm"
+}
+
+func (o *object) release() string { return o.manager.Name }
+
+// labels are those of the applied object, which are newer than its pods'.
+func (o *object) labels() map[string]string {
+	labels := map[string]string{}
+	maps.Copy(labels, o.template.Labels)
+	maps.Copy(labels, o.applied.Labels)
+	return labels
+}
+
+// target describes a container of the object, or with "" the object, to a search.
+func (o *object) target(container string) values.Target {
+	labels := o.labels()
+	t := values.Target{Kind: o.Kind, Name: o.applied.Name, Release: cmp.Or(labels["app.kubernetes.io/instance"], o.release()), Labels: labels, Container: container}
+	if o.owner != nil {
+		t.Owner = o.owner.Object.Kind
+	}
+	for i, k := range slices.Concat(o.template.Spec.InitContainers, o.template.Spec.Containers) {
+		t.Containers = append(t.Containers, values.Container{Name: k.Name, Image: k.Image, Init: i < len(o.template.Spec.InitContainers), Resources: k.Resources})
+	}
+	return t
+}

@@ -1,0 +1,92 @@
+package managed
+
+import (
+	"fmt"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
+	"github.com/noderes/kubectl-noderes/pkg/internal/values"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// inOperator moves an edit of resources to the field of the operator's resource. It gets a command if nothing else manages that.
+func (x *routing) inOperator(step change.Step, o *object, d difference) change.Steps {
+	owner := o.owner
+	title := check.Cut(owner.Object.Kind, 60) + " " + check.Cut(owner.Object.Name, 80)
+	manual := func(format string, args ...any) change.Steps {
+		step.Instruction = fmt.Sprintf(format, args...)
+		return change.Steps{step}
+	}
+	if owner.Unread != "" {
+		return manual("Make the change in %s. Its field is not known, because %s.", title, check.Cut(owner.Unread, 120))
+	}
+	if len(d.resizes) != 1 || len(owner.Parts) != 1 {
+		return manual("Make the change in the spec of %s.", title)
+	}
+	r, part := d.resizes[0], owner.Parts[0]
+	m := part.Outline.Resources(o.target(r.container))
+	found := report.Values{Object: &owner.Object, Uncertain: !m.Sure}
+	for _, e := range m.Entries {
+		found.Keys = append(found.Keys, part.Field.Child(e.Path...).String())
+	}
+	if len(m.Entries) == 0 {
+		return manual("No field of %s sets the resources of container %s. See the operator's documentation.", title, r.container)
+	}
+	if x.remedy.Values = &found; !m.Sure {
+		return manual("Check whether %s of %s sets the resources of container %s, then change it.", strings.Join(found.Keys, " or "), title, r.container)
+	}
+	if len(m.Shared) > 0 {
+		shared := fmt.Sprintf("%s also sets the resources of %s %s.", found.Keys[0], check.Noun(len(m.Shared), "container"), check.Join(m.Shared))
+		if lowersLimit(r) {
+			return manual("%s Lower it in %s only if that needs no more.", shared, title)
+		}
+		x.remedy.Warn(report.CautionSideEffect, shared)
+	}
+	x.remedy.Changes = fix.Changes(x.snap, x.subject, x.remedy) // the container's fields, which read better than the resource's
+	field := part.Field.Child(m.Entries[0].Path...)
+	steps, undo := patchAt(owner.Object, field, r.old, r.new), patchAt(owner.Object, field, r.new, m.Entries[0].Block())
+	if o.manager.Known() {
+		steps = x.inSourceOf(o, steps.InSource().UndoneBy(undo.Manual()), field, title)
+	} else {
+		steps = steps.UndoneBy(undo)
+		x.remedy.Summary = check.Sentences(x.remedy.Summary, "Its field is "+field.String()+".")
+	}
+	if len(d.settings)+len(d.annotations) > 0 || d.other {
+		steps = change.ByHand("Make the other changes in the spec of " + title + ".").Then(steps)
+	}
+	return steps
+}
+
+// inSourceOf describes a patch of an operator's resource that another tool or operator would revert.
+func (x *routing) inSourceOf(o *object, steps change.Steps, field values.Path, title string) change.Steps {
+	if o.manager.SyncsManifests() && !field.InList() {
+		return steps.In(asKustomizePatch(o.manager, o.owner.Object))
+	}
+	steps[0].Instruction = fmt.Sprintf("Change %s in %s.", field, o.manager.Source(title))
+	return steps
+}
+
+// patchAt turns one block of resources into another. A merge patch would replace a list, so a block in one gets a JSON patch.
+func patchAt(o change.Object, field values.Path, from, to corev1.ResourceRequirements) change.Steps {
+	block := values.Replacing(from, to)
+	if !field.InList() {
+		return change.MergePatch(o, field.Nest(block))
+	}
+	var ops []change.Op
+	for _, side := range []string{"limits", "requests"} {
+		amounts, _ := block[side].(values.Tree)
+		for name, amount := range amounts {
+			if amount == nil {
+				delete(amounts, name)
+			}
+		}
+		if amounts != nil {
+			ops = append(ops, change.Op{Op: "add", Path: field.Child(side).Pointer(), Value: amounts})
+		}
+	}
+	return change.JSONPatch(o, ops...)
+}

@@ -1,0 +1,164 @@
+// Package managed follows a fix for an object that Helm, Argo CD, Flux or an operator manages to the key where the change lasts.
+package managed
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/internal/values"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
+)
+
+// Router routes the fixes of one report.
+type Router struct {
+	snap    *snapshot.Snapshot
+	sources func() facts.Sources
+	// oneRelease reports whether the report's fixes concern a single release, so that values without a name must be its values.
+	oneRelease func() bool
+}
+
+// NewRouter takes the steps of all fixes in the report. The snapshot may be nil.
+func NewRouter(s *snapshot.Snapshot, all change.Steps) *Router {
+	r := &Router{snap: s, sources: sync.OnceValue(func() facts.Sources { return facts.ReadSources(s) })}
+	r.oneRelease = sync.OnceValue(func() bool {
+		releases := map[string]bool{}
+		for _, step := range all {
+			if o := r.objectOf(step, nil); o != nil && o.fromChart() {
+				releases[o.release()] = true
+			}
+		}
+		return len(releases) <= 1
+	})
+	return r
+}
+
+// routing is one remedy on its way to the sources of its objects.
+type routing struct {
+	*Router
+	subject report.Subject
+	remedy  report.Remedy
+	// charts are the releases that it changes, in the order of their first steps.
+	charts []*chart
+}
+
+// Route replaces the steps of a remedy that belong in a source by the key to change there, and the commands that apply it.
+// It returns the values of each release, and sets those of the remedy if there is one.
+func (r *Router) Route(subject report.Subject, remedy report.Remedy) (report.Remedy, []report.Values) {
+	inSource := slices.ContainsFunc(remedy.Steps, func(s change.Step) bool { return s.InSource })
+	if r.snap == nil || remedy.Routed || (!inSource && len(remedy.Settings) == 0) {
+		return remedy, nil
+	}
+	remedy.Settings, remedy.Routed = slices.Clone(remedy.Settings), true
+	x := &routing{Router: r, subject: subject, remedy: remedy}
+	pod := r.podOf(subject)
+	var steps change.Steps
+	for _, step := range remedy.Steps {
+		steps = steps.Then(x.step(step, r.objectOf(step, pod)))
+		for _, c := range x.charts {
+			if c.touched {
+				c.touched, c.end = false, len(steps)
+			}
+		}
+	}
+	if len(remedy.Settings) > 0 && pod != nil && len(x.charts) == 0 {
+		steps = x.settingsOnly(pod).Then(steps)
+	}
+	slices.SortStableFunc(x.charts, func(a, b *chart) int { return cmp.Compare(a.end, b.end) })
+	for _, c := range slices.Backward(x.charts) {
+		steps = slices.Insert(steps, c.end, c.applying(x)...)
+	}
+	var located []report.Values
+	for _, c := range x.charts {
+		if v := c.result(); len(v.Keys) > 0 {
+			located = append(located, v)
+		}
+	}
+	if len(x.charts) == 1 && len(located) == 1 {
+		x.remedy.Values = &located[0]
+	}
+	x.remedy.Steps = steps
+	return x.remedy, located
+}
+
+func (x *routing) step(step change.Step, o *object) change.Steps {
+	if o == nil {
+		return change.Steps{step}
+	}
+	d := o.difference(step.Edits[0])
+	switch {
+	case o.fromChart():
+		return x.inChart(step, o, d)
+	case o.owner != nil && x.subject.Kind != "": // a plan keeps the edits that it simulated
+		return x.inOperator(step, o, d)
+	case o.manager.SyncsManifests():
+		return change.Steps{step}.In(asKustomizePatch(o.manager, step.Edits[0].Object))
+	}
+	return change.Steps{step}
+}
+
+func asKustomizePatch(m facts.Manager, o change.Object) string {
+	return "the manifest of " + o.Kind + " " + o.Name + " that " + m.Tool + " applies; -o patch prints it as a Kustomize patch"
+}
+
+// settingsOnly routes a fix that changes nothing but settings of the program.
+func (x *routing) settingsOnly(pod *facts.Pod) change.Steps {
+	target := change.Pod(pod.Object.Namespace, pod.Object.Name)
+	if w := pod.Workload(); w != nil {
+		target = w.Object
+	}
+	o := x.read(target, pod)
+	switch {
+	case o.fromChart():
+		steps := x.inChart(change.Step{Effect: change.Modifies, Transient: true}, o, difference{})
+		x.charts[0].end = len(steps)
+		return steps
+	case o.manager.Known():
+		x.placeSettings(o.manager.Source(target.Kind + " " + target.Name))
+	}
+	return nil
+}
+
+// placeSettings says where to make the settings that have no key.
+func (x *routing) placeSettings(place string) {
+	for i := range x.remedy.Settings {
+		if s := &x.remedy.Settings[i]; s.Where == "" {
+			s.Where = place
+		} else {
+			s.Where += ", through " + place
+		}
+	}
+}
+
+// given returns the values that the user gave for an object's release.
+func (x *routing) given(o *object) (values.Outline, bool) {
+	if outline, named := x.sources().GivenFor(o.release()); named && o.release() != "" {
+		return outline, true
+	}
+	outline, unnamed := x.sources().GivenFor("")
+	return outline, unnamed && x.oneRelease()
+}
+
+// again is the command that gave the remedy. A plan has no subject.
+func (x *routing) again() change.Steps {
+	pod := x.podOf(x.subject)
+	_, err := x.snap.File(workload.WatchFile)
+	switch {
+	case x.subject.Kind == "":
+		return change.Plugin("plan", "-o", "wide")
+	case pod == nil:
+		return change.Plugin("explain", strings.ToLower(x.subject.Kind), x.subject.Name)
+	case err != nil:
+		return change.ExplainPod(x.subject.Namespace, x.subject.Name)
+	}
+	ref, owned := workload.Of(&pod.Object.ObjectMeta)
+	if !owned {
+		ref = workload.Ref{Kind: workload.Pod, Name: x.subject.Name}
+	}
+	return change.Plugin("verify", ref.Argument(), "-n", x.subject.Namespace)
+}

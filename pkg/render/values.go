@@ -1,0 +1,80 @@
+package render
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"sigs.k8s.io/yaml"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// Values writes the fixes of the reports as one values file. It fails rather than write one that changes nothing, or one for several
+// releases. Where two fixes want different values for a key, the first report's wins, and within a plan the last step's.
+func Values(w io.Writer, reports []report.Report) error {
+	var comments, releases []string
+	merged := map[string]any{}
+	for _, fix := range valuesFixes(reports) {
+		var fields map[string]any
+		if fix.Values == nil || yaml.Unmarshal([]byte(fix.Values.YAML), &fields) != nil || !join(merged, fields) {
+			continue
+		}
+		if !slices.Contains(releases, fix.Values.Release) {
+			releases = append(releases, fix.Values.Release)
+		}
+		comments = append(comments, fix.Summary, warning("", fix.Caution))
+		for _, manual := range fix.Values.Manual {
+			comments = append(comments, "By hand: "+manual)
+		}
+	}
+	switch {
+	case len(releases) == 0:
+		return errors.New("the fix has no YAML for a chart's values: run the command without -o values to see why")
+	case len(releases) > 1:
+		return fmt.Errorf("the fixes are for the releases %s, and a values file is for one: give --values for only that", strings.Join(releases, ", "))
+	}
+	var b strings.Builder
+	for _, comment := range comments {
+		if comment != "" {
+			b.WriteString("# " + Escape(comment) + "\n")
+		}
+	}
+	_, err := io.WriteString(w, b.String()+escapeLines(change.ValuesYAML(merged)))
+	return err
+}
+
+func valuesFixes(reports []report.Report) (fixes []report.Fix) {
+	for _, r := range reports {
+		if r.Plan == nil {
+			if r.Answer != nil && r.Answer.Fix != nil {
+				fixes = append(fixes, *r.Answer.Fix)
+			}
+			continue
+		}
+		for _, step := range slices.Backward(r.Plan.Steps) {
+			for _, v := range step.Values {
+				fixes = append(fixes, report.Fix{Summary: step.Summary, Caution: step.Warnings.Essential().String(), Values: &v})
+			}
+		}
+	}
+	return fixes
+}
+
+// ManualBlock is what a step of a plan leaves to the user, as text to show below its commands. Instructions are comments there.
+func ManualBlock(step report.PlanStep) string {
+	if len(step.Manual) == 0 {
+		return step.YAML
+	}
+	var b strings.Builder
+	for _, s := range step.Manual {
+		b.WriteString("# " + s.Manual + "\n" + s.YAML)
+		if s.Command != "" {
+			b.WriteString("#   " + strings.ReplaceAll(s.Command, "\n", " ") + "\n")
+		}
+	}
+	return b.String()
+}
