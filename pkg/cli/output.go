@@ -72,8 +72,12 @@ func (o *outputOptions) addFlags(cmd *cobra.Command) {
 }
 
 func (o *outputOptions) addReportFlags(cmd *cobra.Command) {
-	o.addFormatFlags(cmd, "text, wide (all evidence), markdown, html, name, patch, values, junit, json, yaml",
-		formatText, formatWide, formatMarkdown, formatHTML, formatName, formatPatch, formatValues, formatJUnit, formatJSON, formatYAML, formatJSONPath)
+	fixes := []string{formatPatch}
+	if cmd.PersistentFlags().Lookup("values") != nil {
+		fixes = append(fixes, formatValues)
+	}
+	o.addFormatFlags(cmd, "text, wide (all evidence), markdown, html, name, "+strings.Join(fixes, ", ")+", junit, json, yaml",
+		slices.Concat([]string{formatText, formatWide, formatMarkdown, formatHTML, formatName}, fixes, []string{formatJUnit, formatJSON, formatYAML, formatJSONPath})...)
 }
 
 func (o *outputOptions) addFailOnFlag(cmd *cobra.Command) {

@@ -90,6 +90,9 @@ func (m Manager) Known() bool { return m.Tool != "" || m.Owner != nil }
 // Release names the tool's own object, such as "Helm release shop".
 func (m Manager) Release() string { return m.release }
 
+// OwnerIsGenerated reports whether a change belongs in another object than the owner, such as a Knative Service or a Subscription.
+func (m Manager) OwnerIsGenerated() bool { return m.editable != "" || m.Tool == OLM }
+
 // SyncsManifests reports whether a GitOps tool applies the object, which may come from a chart.
 func (m Manager) SyncsManifests() bool {
 	return m.Tool == ArgoCD || m.Tool == Flux || m.Tool == configSync

@@ -28,9 +28,16 @@ func ReadSources(s *snapshot.Snapshot) Sources {
 	return Sources{read(values.GivenFile), read(values.ManagersFile)}
 }
 
-// Owner returns the operator's resource that owns an object, or nil if no attempt was made to read it.
-func (all Sources) Owner(m *metav1.ObjectMeta) *values.Source {
-	return all.referredBy(m, func(s values.Source) bool { return !s.HoldsValues() })
+// TopOwner returns the last in the chain of custom resources that own an object, or nil if no attempt was made to read one.
+func (all Sources) TopOwner(m *metav1.ObjectMeta) (top *values.Source) {
+	for range all.Managers { // a bundle can have a cycle
+		owner := all.referredBy(m, func(s values.Source) bool { return !s.HoldsValues() })
+		if owner == nil {
+			break
+		}
+		top, m = owner, &owner.Metadata
+	}
+	return top
 }
 
 // Deployer returns the Application or HelmRelease that applies an object, or nil if no attempt was made to read it.

@@ -202,7 +202,7 @@ func (in intent) plan() plan {
 	}
 	o := facts.WorkloadOf(c)
 	if o == nil {
-		return plan{summary: in.setIn(foreignOwner(c, controller)), unchecked: unknownOwner(controller)}
+		return in.ofForeignOwner(controller)
 	}
 	if by, ok := injectorOf(c, in.want.Container); ok {
 		return in.injectedBy(by, o)

@@ -7,12 +7,27 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
 // runsOnce are the owner kinds that represent a single run, such as builds and CI jobs.
 var runsOnce = map[string]bool{"Build": true, "TaskRun": true, "PipelineRun": true, "Workflow": true, "EphemeralRunner": true}
+
+// ofForeignOwner plans a change of a pod whose controller is no built-in workload. It has an edit only if there is a tree in which to
+// search for the key.
+func (in intent) ofForeignOwner(controller *metav1.OwnerReference) plan {
+	c, where := in.pod, foreignOwner(in.pod, controller)
+	p := plan{summary: in.setIn(where), unchecked: unknownOwner(controller)}
+	sources := facts.ReadSources(c.Snap)
+	owner := sources.TopOwner(&c.Object.ObjectMeta)
+	ownerRead, hasValues := owner != nil && owner.Unread == "", c.Manager().InValues && len(sources.Given) > 0
+	if !runsOnce[controller.Kind] && (ownerRead || hasValues) {
+		p.summary, p.steps = in.summary, change.SetResources(change.Pod(c.Object.Namespace, c.Object.Name), in.want).InSource()
+	}
+	return p
+}
 
 // foreignOwner names where a controller other than a built-in workload gets the pod's spec.
 func foreignOwner(c *facts.Pod, o *metav1.OwnerReference) string {

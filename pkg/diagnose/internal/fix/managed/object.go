@@ -98,8 +98,11 @@ func (r *Router) read(target change.Object, pod *facts.Pod) *object {
 		}
 	}
 	o.applied, o.manager = &o.Metadata, facts.ManagerOf(&o.Metadata, podObject)
+	if !o.manager.OwnerIsGenerated() {
+		o.owner = r.sources().TopOwner(&o.Metadata)
+	}
 	// An operator copies its resource's labels, so only that resource shows which tool applies it.
-	if o.owner = r.sources().Owner(&o.Metadata); o.owner != nil && o.owner.Unread == "" {
+	if o.owner != nil && o.owner.Unread == "" {
 		o.applied, o.manager = &o.owner.Metadata, facts.ManagerOf(&o.owner.Metadata, nil)
 	}
 	o.deployer = r.sources().Deployer(o.applied)

@@ -24,6 +24,9 @@ func (x *routing) inOperator(step change.Step, o *object, d difference) change.S
 	if owner.Unread != "" {
 		return manual("Make the change in %s. Its field is not known, because %s.", title, check.Cut(owner.Unread, 120))
 	}
+	if o.manager.Owner != nil { // its own owner was not read
+		return manual("Make the change in %s.", o.manager.Source(title))
+	}
 	if len(d.resizes) != 1 || len(owner.Parts) != 1 {
 		return manual("Make the change in the spec of %s.", title)
 	}
@@ -61,7 +64,7 @@ func (x *routing) inOperator(step change.Step, o *object, d difference) change.S
 	return steps
 }
 
-// inSourceOf describes a patch of an operator's resource that another tool or operator would revert.
+// inSourceOf describes a patch of an operator's resource that another tool would revert.
 func (x *routing) inSourceOf(o *object, steps change.Steps, field values.Path, title string) change.Steps {
 	if o.manager.SyncsManifests() && !field.InList() {
 		return steps.In(asKustomizePatch(o.manager, o.owner.Object))
