@@ -15,6 +15,8 @@ type Target struct {
 	Labels              map[string]string
 	// Owner is the kind of the custom resource that the workload is generated from, if any.
 	Owner string
+	// InOwner is set if the tree is that resource's spec, whose field names need not resemble any of the workload's.
+	InOwner bool
 	// Containers are all those of the pod, with the resources that its template gives them. Container selects one, or none.
 	Containers []Container
 	Container  string
@@ -153,6 +155,8 @@ type affinity struct {
 	foreign bool
 	// inOther is set if its first key is another component's, and inOwn if it is the target's.
 	inOther, inOwn bool
+	// otherImage is set if its component has an image that no container of the pod runs.
+	otherImage bool
 }
 
 // plausible is true for a path that names the target, or that names no component at all.
@@ -186,6 +190,7 @@ func (id identity) affinity(e Entry) affinity {
 		}
 	}
 	a.score += id.fingerprintScore(e)
+	a.otherImage = e.Image != 0 && !slices.ContainsFunc(id.Containers, func(k Container) bool { return fingerprint(imageName(k.Image)) == e.Image })
 	if e.Idle {
 		a.score += otherComponent
 	}

@@ -39,6 +39,15 @@ type candidate struct {
 
 func (c candidate) total() float64 { return c.evidence + c.score }
 
+// rivals reports whether the best candidate may only be a namesake: it is in another workload, or is a part of c with another image.
+func (c candidate) rivals(best candidate) bool {
+	if c.evidence < best.evidence {
+		return false
+	}
+	contains := len(c.Path) > 1 && best.Path.hasPrefix(c.Path[:len(c.Path)-1])
+	return (best.inOther && c.inOwn) || (contains && best.otherImage && !c.otherImage)
+}
+
 // Evidence of a block's amounts.
 const (
 	equalAmounts = 4.0
@@ -60,9 +69,7 @@ func choose(candidates []candidate) Match {
 		isClose := best.total()-c.total() < margin
 		// Equal amounts can be a coincidence, which a path that fits the names much better exposes.
 		fitsBetter := c.score-best.score >= namesComponent
-		// Two workloads can have a container of the same name.
-		isNearer := best.inOther && c.inOwn && c.evidence >= best.evidence
-		if remains := isClose || fitsBetter || isNearer; remains && len(m.Entries) < maxNamed {
+		if remains := isClose || fitsBetter || c.rivals(best); remains && len(m.Entries) < maxNamed {
 			m.Entries = append(m.Entries, c.Entry)
 		}
 	}
@@ -117,6 +124,9 @@ func (o Outline) bestBlock(t Target) Match {
 		}
 		c := candidate{Entry: e, affinity: id.affinity(e)}
 		evidence, explains := e.explains(has)
+		if t.InOwner && evidence == equalAmounts {
+			c.foreign = false
+		}
 		switch {
 		case explains && e.isFallback():
 			c.evidence = evidence - margin // a component's own key changes less

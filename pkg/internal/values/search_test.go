@@ -81,6 +81,8 @@ func TestResources(t *testing.T) {
 		{name: "a component's key before the default", values: "global: {resources: SMALL}\nweb: {resources: {}}", target: target("shop-web", with("app", small)), keys: "web.resources"},
 		{name: "a namesake in another workload", values: "api: {copy: {resources: SMALL}}\nweb: {resources: SMALL}",
 			target: target("shop-web", Container{Name: "copy", Init: true, Resources: resources(small)}, with("store", small)), keys: "api.copy.resources web.resources", unsure: true},
+		{name: "a namesake with another image", values: "puller: {resources: SMALL, hook: {image: a/waiter, resources: SMALL}}",
+			target: target("hook-puller", with("pause", small)), keys: "puller.hook.resources puller.resources", unsure: true},
 		{name: "a list", values: "extraContainers: [{name: a, resources: SMALL}, {name: proxy, resources: SMALL}]",
 			target: target("shop", with("proxy", small), with("store", large)), keys: "extraContainers[1].resources"},
 	} {

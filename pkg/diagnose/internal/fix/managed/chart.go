@@ -168,7 +168,7 @@ func (o *object) helmRelease() (name, namespace string) {
 }
 
 // applying returns the step that upgrades the release. Argo CD and Flux do that themselves.
-func (c *chart) applying(x *routing) change.Steps {
+func (c *chart) applying() change.Steps {
 	if !c.byHelm() || c.uncertain || len(c.keys) == 0 {
 		return nil
 	}
@@ -177,8 +177,7 @@ func (c *chart) applying(x *routing) change.Steps {
 	if version == "" {
 		fill += ", and INSTALLED its version in helm list"
 	}
-	x.remedy.Warn(report.CautionNote, "Add the change to your own values file too, or an upgrade without --reuse-values reverts it.")
-	return change.ByHand("Upgrade the release. " + fill + ":").Showing(change.HelmUpgrade(release, namespace, version, fixFile))
+	return change.ByHand("Add it to your own values file too, and upgrade. " + fill + ":").Showing(change.HelmUpgrade(release, namespace, version, fixFile))
 }
 
 // version is the installed version of the chart. It is "" if the object's label may be that of a subchart.

@@ -152,7 +152,7 @@ func (o *object) labels() map[string]string {
 // target describes a container of the object, or with "" the object, to a search.
 func (o *object) target(container string) values.Target {
 	labels := o.labels()
-	t := values.Target{Kind: o.Kind, Name: o.applied.Name, Release: cmp.Or(labels["app.kubernetes.io/instance"], o.release()), Labels: labels, Container: container}
+	t := values.Target{Kind: o.Kind, Name: o.Name, Release: cmp.Or(labels["app.kubernetes.io/instance"], o.release()), Labels: labels, Container: container}
 	if o.owner != nil {
 		t.Owner = o.owner.Object.Kind
 	}

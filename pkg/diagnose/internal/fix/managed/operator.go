@@ -31,7 +31,9 @@ func (x *routing) inOperator(step change.Step, o *object, d difference) change.S
 		return manual("Make the change in the spec of %s.", title)
 	}
 	r, part := d.resizes[0], owner.Parts[0]
-	m := part.Outline.Resources(o.target(r.container))
+	target := o.target(r.container)
+	target.InOwner = true
+	m := part.Outline.Resources(target)
 	found := report.Values{Object: &owner.Object, Uncertain: !m.Sure}
 	for _, e := range m.Entries {
 		found.Keys = append(found.Keys, part.Field.Child(e.Path...).String())

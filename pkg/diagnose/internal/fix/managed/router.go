@@ -71,7 +71,7 @@ func (r *Router) Route(subject report.Subject, remedy report.Remedy) (report.Rem
 	}
 	slices.SortStableFunc(x.charts, func(a, b *chart) int { return cmp.Compare(a.end, b.end) })
 	for _, c := range slices.Backward(x.charts) {
-		steps = slices.Insert(steps, c.end, c.applying(x)...)
+		steps = slices.Insert(steps, c.end, c.applying()...)
 	}
 	var located []report.Values
 	for _, c := range x.charts {
