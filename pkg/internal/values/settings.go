@@ -38,7 +38,7 @@ var (
 	jvmSwitch = regexp.MustCompile(`^(?:-XX:[+-][A-Za-z0-9]{1,60}|-server)$`)
 )
 
-// spellings maps every way to write a setting of the table, without dashes and in lower case, to the setting.
+// spellings maps every way to write a setting of the table, as bare returns it, to the setting.
 var spellings = sync.OnceValue(func() map[string]program.Setting {
 	all := map[string]program.Setting{}
 	for _, row := range program.Runtimes() {
@@ -54,7 +54,7 @@ var spellings = sync.OnceValue(func() map[string]program.Setting {
 	return all
 })
 
-func bare(name string) string { return strings.ToLower(strings.TrimLeft(name, "-")) }
+func bare(name string) string { return strings.ReplaceAll(strings.ToLower(strings.TrimLeft(name, "-")), "_", "-") }
 
 // Is reports whether this is the named setting, in any of its spellings.
 func (s Setting) Is(name string) bool {
@@ -93,7 +93,7 @@ func settingsIn(text string) (found []Setting) {
 		if strings.HasPrefix(strings.TrimSpace(line), "#") {
 			continue
 		}
-		words := strings.FieldsFunc(line, func(r rune) bool { return strings.ContainsRune(" \t\r\n\"';,", r) })
+		words := strings.FieldsFunc(line, func(r rune) bool { return strings.ContainsRune(" \t\r\n\"';,<>", r) })
 		words = slices.DeleteFunc(words, func(word string) bool { return word == "=" })
 		for i, word := range words {
 			s, ok := parseWord(word)

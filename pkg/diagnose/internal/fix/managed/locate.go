@@ -201,8 +201,8 @@ func (l *locator) settings(all []setting) (computed bool) {
 		case len(m.Entries) == 0 && l.resizes:
 			left = append(left, s)
 		case len(m.Entries) == 0:
-			l.place(s, "")
-			l.byHand("The chart computes %s, and no key holds its value %s. Look up in the chart's documentation how to set it to %s.", s.name, s.old, s.new)
+			l.place(s, l.chart.place())
+			l.byHand("No key holds %s, so the chart computes it. Its documentation says how to set it to %s.", values.Setting{Name: s.name, Value: s.old}, s.new)
 		case l.sure(m, s.name):
 			l.changeSetting(s, m.Entries[0], edited)
 		default:
@@ -220,6 +220,9 @@ func (l *locator) settings(all []setting) (computed bool) {
 
 // setByChart reports whether the present value is in what the chart rendered, and not the image's or the program's default.
 func (l *locator) setByChart(s setting) bool {
+	if s.variable == "" && l.remedy.Settings[s.index].Source == "configMap" {
+		return true
+	}
 	k := facts.ContainerIn(&l.object.template.Spec, s.container)
 	return k != nil && presentValue(*k, s.variable, s.name) == s.old
 }
@@ -244,10 +247,9 @@ func (l *locator) place(s setting, where string) {
 		return
 	}
 	own := &l.remedy.Settings[s.index]
-	if own.InStep = where == ""; own.Where != "" && where != "" {
-		where = own.Where + ", through " + where
+	if own.InStep = where == ""; !own.InStep {
+		through(own, where)
 	}
-	own.Where = where
 }
 
 func (l *locator) changeSetting(s setting, e values.Entry, edited map[string]values.Entry) {

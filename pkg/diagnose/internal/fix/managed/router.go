@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/internal/values"
@@ -127,12 +128,19 @@ func (x *routing) settingsOnly(pod *facts.Pod) change.Steps {
 // placeSettings says where to make the settings that have no key.
 func (x *routing) placeSettings(place string) {
 	for i := range x.remedy.Settings {
-		if s := &x.remedy.Settings[i]; s.Where == "" {
-			s.Where = place
-		} else {
-			s.Where += ", through " + place
-		}
+		through(&x.remedy.Settings[i], place)
 	}
+}
+
+// through adds to a setting's manual step the source that would revert it otherwise.
+func through(s *report.Setting, source string) {
+	if s.Instruction != "" {
+		s.Instruction = check.Sentences(s.Instruction, "Do that through "+source+".")
+	}
+	if s.Where != "" {
+		source = s.Where + ", through " + source
+	}
+	s.Where = source
 }
 
 // given returns the values that the user gave for an object's release.

@@ -1,0 +1,158 @@
+package main
+
+import (
+	"encoding/json"
+	"flag"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"k8s.io/apimachinery/pkg/api/equality"
+	"sigs.k8s.io/yaml"
+
+	"github.com/noderes/kubectl-noderes/test/integration/prerequisite"
+)
+
+var fluxCRD = flag.String("flux-crd", "", "the file with Flux's HelmRelease CRD, in place of one without a schema")
+
+// moduleFile is a file of a Go module, which is downloaded but not compiled.
+func moduleFile(t *testing.T, module, sum, file string) string {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), "go", "mod", "download", "-json", module)
+	cmd.Dir = t.TempDir()
+	out, err := cmd.Output()
+	if err != nil {
+		prerequisite.Missing(t, module+" cannot be downloaded: "+string(out))
+	}
+	downloaded := mustJSON[struct{ Dir, Sum string }](t, out)
+	if downloaded.Sum != sum {
+		t.Fatalf("%s has the checksum %s", module, downloaded.Sum)
+	}
+	return filepath.Join(downloaded.Dir, file)
+}
+
+func (l terminal) installCRD(t *testing.T, file string) {
+	t.Helper()
+	l.must(t, "kubectl create -f '"+file+"' && kubectl wait --for=condition=Established -f '"+file+"'")
+}
+
+// TestInlineValues edits a real Application and HelmRelease as the fix says. No controller runs: the test renders their values with Helm.
+func TestInlineValues(t *testing.T) {
+	h := startHungry(t)
+	const inline = `{nodeSelector: {for: NAMESPACE}, api: {password: ` + plantedSecret + `, resources: {requests: {cpu: 100m, memory: 128Mi}, limits: {memory: 256Mi}}}}`
+	for namespace, c := range map[string]struct{ object, resource, marker, field string }{
+		"argocd": {resource: "applications.argoproj.io", field: "spec.source.helm.valuesObject", marker: "annotate deploy --all argocd.argoproj.io/tracking-id=store:apps/Deployment:argocd/store",
+			object: `{apiVersion: argoproj.io/v1alpha1, kind: Application, metadata: {name: store}, spec: {project: default, destination: {name: in-cluster},
+ source: {repoURL: "https://charts.invalid", chart: store, targetRevision: 1.4.2, helm: {valuesObject: ` + inline + `}}}}`},
+		"flux": {resource: "helmreleases.helm.toolkit.fluxcd.io", field: "spec.values", marker: "label deploy --all helm.toolkit.fluxcd.io/name=store helm.toolkit.fluxcd.io/namespace=flux",
+			object: `{apiVersion: helm.toolkit.fluxcd.io/v2, kind: HelmRelease, metadata: {name: store}, spec: {interval: 5m,
+ chart: {spec: {chart: store, sourceRef: {kind: HelmRepository, name: charts}}}, values: ` + inline + `}}`},
+	} {
+		t.Run(namespace, func(t *testing.T) {
+			l, kubectl := h.withHelm(t, namespace), "kubectl -n "+namespace+" "
+			switch {
+			case namespace == "argocd":
+				l.installCRD(t, moduleFile(t, "github.com/argoproj/argo-cd/v3@v3.1.0", "h1:2+gPskQKCyPC9DzRSWQ1AvmS3WiIlRR7bKz/FO3DozI=", "manifests/crds/application-crd.yaml"))
+			case *fluxCRD != "":
+				l.installCRD(t, *fluxCRD)
+			default:
+				l.write(t, "crd.yaml", `---
+{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: {name: `+c.resource+`}, spec: {group: helm.toolkit.fluxcd.io, scope: Namespaced,
+ names: {kind: HelmRelease, plural: helmreleases}, versions: [{name: v2, served: true, storage: true, schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}]}}`)
+				l.installCRD(t, "crd.yaml")
+			}
+			l.write(t, "object.yaml", "---\n"+strings.ReplaceAll(c.object, "NAMESPACE", namespace))
+			l.must(t, kubectl+"apply -f object.yaml")
+			sync := func() {
+				l.must(t, kubectl+"get "+c.resource+" store -o jsonpath={."+c.field+"} | helm template store CHART -f - | "+kubectl+"apply -f - && "+kubectl+c.marker+" --overwrite")
+			}
+			merge := func(values string) {
+				var patch any
+				if err := yaml.Unmarshal([]byte(values), &patch); err != nil {
+					t.Fatal(err)
+				}
+				for _, key := range slices.Backward(strings.Split(c.field, ".")) {
+					patch = map[string]any{key: patch}
+				}
+				data, _ := json.Marshal(patch)
+				l.must(t, kubectl+"patch "+c.resource+" store --type=merge -p '"+string(data)+"'")
+				sync()
+			}
+			sync()
+			explain := "kubectl noderes explain pod " + h.killedPod(t, namespace, "api") + " -n " + namespace + " --access=api"
+			before, fix := h.containers(t, namespace), l.fixOf(t, explain+" --save-bundle bundle.tar.gz")
+			if t.Log(l.output(t, explain)); fix.Values.Field != c.field || fix.Command+fix.lastCommand() != "" {
+				t.Fatalf("%+v, want the field %s and no command", fix, c.field)
+			}
+			l.wantNoSecretIn(t, "bundle.tar.gz")
+
+			l.must(t, kubectl+"create role pods --verb=get,list --resource=pods,deployments,replicasets && "+kubectl+"create rolebinding pods --role=pods --user=viewer")
+			if denied := h.terminalOf(t, "viewer").fixOf(t, explain); denied.Values.YAML != "" || !strings.Contains(denied.Steps[0].Manual, c.resource) {
+				t.Errorf("without the permission: %+v", denied)
+			}
+
+			merge(fix.Values.YAML)
+			wantOnlyRaised(t, "store-api", before, h.containers(t, namespace))
+			if merge(fix.Values.Undo); !equality.Semantic.DeepEqual(h.containers(t, namespace), before) {
+				t.Errorf("after the undo: %v", h.containers(t, namespace))
+			}
+		})
+	}
+}
+
+// TestOperatorPatch runs the printed patch and its undo on a real Prometheus resource. The test creates the operator's StatefulSet.
+func TestOperatorPatch(t *testing.T) {
+	h := startHungry(t)
+	l, kubectl := h.withHelm(t, "monitoring"), "kubectl -n monitoring "
+	l.installCRD(t, moduleFile(t, "github.com/prometheus-operator/prometheus-operator@v0.85.0", "h1:M5xLCLEoaW2IJfnuCwFzzpL+jSVQu3KGT84Pye+fW8s=",
+		"example/prometheus-operator-crd/monitoring.coreos.com_prometheuses.yaml"))
+	const block = `{requests: {cpu: 100m}, limits: {memory: 256Mi}}`
+	l.write(t, "object.yaml", "---\n{apiVersion: monitoring.coreos.com/v1, kind: Prometheus, metadata: {name: main}, spec: {externalLabels: {token: "+plantedSecret+"}, resources: "+block+"}}")
+	l.must(t, kubectl+"apply -f object.yaml")
+	get := func(path string) string { return l.output(t, kubectl+"get prometheus main -o jsonpath={"+path+"}") }
+	owner := "ownerReferences: [{apiVersion: monitoring.coreos.com/v1, kind: Prometheus, name: main, controller: true, uid: " + get(".metadata.uid") + "}],"
+	l.write(t, "set.yaml", "---\n"+strings.ReplaceAll(apps("StatefulSet", owner, "", block), "NAMESPACE", "monitoring"))
+	l.must(t, kubectl+"create -f set.yaml")
+
+	explain := "kubectl noderes explain pod " + h.killedPod(t, "monitoring", "web") + " -n monitoring --access=api"
+	before, fix := get(".spec.resources"), l.fixOf(t, explain+" --save-bundle bundle.tar.gz")
+	if t.Log(l.output(t, explain)); !slices.Equal(fix.Values.Keys, []string{"spec.resources"}) || fix.Verify == "" {
+		t.Fatalf("%+v", fix)
+	}
+	l.wantNoSecretIn(t, "bundle.tar.gz")
+	l.must(t, fix.Command)
+	if memory, cpu := get(".spec.resources.limits.memory"), get(".spec.resources.requests.cpu"); memory != "1Gi" || cpu != "100m" {
+		t.Errorf("after the fix: %s", get(".spec.resources"))
+	}
+	if l.must(t, fix.Undo.Command); get(".spec.resources") != before {
+		t.Errorf("after the undo: %s, want %s", get(".spec.resources"), before)
+	}
+}
+
+// TestKustomizePatch adds -o patch to a kustomization as it is, whether the base or the overlay sets the namespace.
+func TestKustomizePatch(t *testing.T) {
+	h := startHungry(t)
+	for namespace, c := range map[string]struct{ metadata, overlay, patch string }{
+		"in-base":    {"namespace: in-base,", "", "{path: fix.yaml}"},
+		"in-overlay": {"", "namespace: in-overlay\n", "{path: fix.yaml, target: {kind: Deployment, name: web}}"},
+	} {
+		t.Run(namespace, func(t *testing.T) {
+			l := h.withHelm(t, namespace)
+			l.write(t, "web.yaml", "---\n"+strings.ReplaceAll(apps("Deployment", c.metadata+" labels: {kustomize.toolkit.fluxcd.io/name: apps},", "", usual), "NAMESPACE", namespace))
+			const apply = "kubectl kustomize . | kubectl apply -f -"
+			l.write(t, "kustomization.yaml", c.overlay+"resources: [web.yaml]")
+			l.must(t, apply)
+			explain := "kubectl noderes explain pod " + h.killedPod(t, namespace, "web") + " -n " + namespace + " --access=api"
+			before := h.containers(t, namespace)
+			if fix := l.fixOf(t, explain); fix.Command != "" || !strings.Contains(fix.Steps[0].Manual, "Kustomize") {
+				t.Errorf("%+v", fix)
+			}
+			l.output(t, explain+" -o patch >fix.yaml")
+			l.write(t, "kustomization.yaml", c.overlay+"resources: [web.yaml]\npatches: ["+c.patch+"]")
+			l.must(t, apply)
+			wantOnlyRaised(t, "web", before, h.containers(t, namespace))
+		})
+	}
+}

@@ -1,0 +1,185 @@
+package main
+
+import (
+	"flag"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/noderes/kubectl-noderes/test/integration/prerequisite"
+)
+
+var helmRecording = flag.String("helm-recording", "", "save the bundle of demo/helm to this file")
+
+const plantedSecret = "planted-7f3a9c"
+
+// managedFix is what the tests read of a fix for a managed workload.
+type managedFix struct {
+	Command, Verify string
+	Steps           []struct{ Manual, Command string }
+	Undo            struct{ Command string }
+	Values          struct {
+		Release, Field, YAML, Undo string
+		Keys                       []string
+	}
+}
+
+// lastCommand is that of the last manual step.
+func (f managedFix) lastCommand() (command string) {
+	for _, step := range f.Steps {
+		if step.Command != "" {
+			command = step.Command
+		}
+	}
+	return command
+}
+
+func (l terminal) output(t *testing.T, command string) string {
+	t.Helper()
+	out, err := l.run(t.Context(), command+" 2>stderr")
+	if errs, _ := os.ReadFile(filepath.Join(l.dir, "stderr")); err != nil || strings.Contains(out+string(errs), plantedSecret) {
+		t.Fatalf("%v, or a secret in the output\n%s\n%s%s", err, command, out, errs)
+	}
+	return out
+}
+
+func (l terminal) fixOf(t *testing.T, command string) managedFix {
+	t.Helper()
+	return mustJSON[struct{ Answer struct{ Fix managedFix } }](t, []byte(l.output(t, command+" -o json"))).Answer.Fix
+}
+
+func (l terminal) write(t *testing.T, name, text string) {
+	t.Helper()
+	if err := os.WriteFile(filepath.Join(l.dir, name), []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// withHelm returns an admin's terminal that has helm and the test's chart as CHART, and a namespace with a node.
+func (h *hungry) withHelm(t *testing.T, namespace string) terminal {
+	t.Helper()
+	helm, err := exec.LookPath("helm")
+	if err != nil {
+		prerequisite.Missing(t, "there is no helm")
+	}
+	h.addNode(t, namespace, namespace, "16Gi")
+	h.ensureNamespace(t.Context(), t, namespace)
+	l := h.terminalOf(t, "admin", "system:masters")
+	if err := os.Symlink(helm, filepath.Join(l.dir, "programs", "helm")); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.CopyFS(filepath.Join(l.dir, "CHART"), os.DirFS("testdata/chart")); err != nil {
+		t.Fatal(err)
+	}
+	return l
+}
+
+// killedPod starves a namespace, and returns an OOMKilled pod with the label app.
+func (h *hungry) killedPod(t *testing.T, namespace, app string) string {
+	t.Helper()
+	h.starved.Store(namespace, true)
+	isKilled := func(p corev1.Pod) bool {
+		return p.Labels["app"] == app && len(p.Status.ContainerStatuses) > 0 && p.Status.ContainerStatuses[0].RestartCount > 0
+	}
+	pods := h.until(t, namespace, app+" is killed", func(pods []corev1.Pod) bool { return slices.ContainsFunc(pods, isKilled) })
+	return pods[slices.IndexFunc(pods, isKilled)].Name
+}
+
+// containers are those of a namespace's Deployments, by the name of the Deployment.
+func (h *hungry) containers(t *testing.T, namespace string) map[string]corev1.Container {
+	t.Helper()
+	list, err := h.admin.AppsV1().Deployments(namespace).List(t.Context(), metav1.ListOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	out := map[string]corev1.Container{}
+	for _, d := range list.Items {
+		out[d.Name] = d.Spec.Template.Spec.Containers[0]
+	}
+	return out
+}
+
+// wantOnlyRaised fails unless one Deployment got enough memory and lost nothing, and no other changed.
+func wantOnlyRaised(t *testing.T, name string, before, after map[string]corev1.Container) {
+	t.Helper()
+	for deployment, old := range before {
+		was, now := old.Resources, after[deployment].Resources
+		keptCPU := now.Requests.Cpu().Equal(*was.Requests.Cpu()) && now.Limits.Cpu().Equal(*was.Limits.Cpu())
+		switch {
+		case deployment != name && !equality.Semantic.DeepEqual(old, after[deployment]):
+			t.Errorf("%s changed too: %v", deployment, now)
+		case deployment == name && (now.Limits.Memory().Cmp(needed) < 0 || !keptCPU):
+			t.Errorf("%s has %v, and had %v", deployment, now, was)
+		}
+	}
+}
+
+// TestHelm runs the printed commands as they are: the pipeline, helm upgrade, verify, and the upgrade with the undo.
+func TestHelm(t *testing.T) {
+	h := startHungry(t)
+	for namespace, c := range map[string]struct{ app, javaOpts, keys string }{
+		"shop":   {app: "api", keys: "api.resources"},
+		"root":   {app: "web", keys: "resources"},
+		"preset": {app: "cache", keys: "cache.resources"},
+		"heap":   {app: "api", javaOpts: "-XX:+UseSerialGC -Xmx256m -XX:+ExitOnOutOfMemoryError", keys: "api.resources"},
+	} {
+		t.Run(namespace, func(t *testing.T) {
+			l := h.withHelm(t, namespace)
+			l.write(t, "mine.yaml", "nodeSelector: {for: "+namespace+"}\napi: {password: "+plantedSecret+", javaOpts: '"+c.javaOpts+"'}")
+			l.must(t, "helm install store CHART -f mine.yaml -n "+namespace)
+			deployment, pod := "store-"+c.app, h.killedPod(t, namespace, c.app)
+			before := h.containers(t, namespace)
+
+			first := l.fixOf(t, "kubectl noderes explain pod "+pod+" -n "+namespace+" --access=api")
+			if first.Command != "" || first.Values.YAML != "" {
+				t.Fatalf("a command or YAML without values: %+v", first)
+			}
+			pipeline := first.lastCommand() + " --access=api"
+			fix := l.fixOf(t, pipeline+" --save-bundle bundle.tar.gz")
+			if strings.Join(fix.Values.Keys, " ") != c.keys || fix.Values.Release != "store" {
+				t.Fatalf("%+v, want the keys %s", fix.Values, c.keys)
+			}
+			if saved := l.fixOf(t, "kubectl noderes explain pod "+pod+" --from bundle.tar.gz"); saved.Values.YAML != fix.Values.YAML {
+				t.Errorf("the bundle gives\n%s\nwant\n%s", saved.Values.YAML, fix.Values.YAML)
+			}
+			l.wantNoSecretIn(t, "bundle.tar.gz")
+			if *helmRecording != "" && namespace == "shop" {
+				l.output(t, pipeline+" --save-bundle '"+*helmRecording+"'")
+			}
+			t.Log(l.output(t, pipeline))
+
+			l.output(t, pipeline+" -o values >fix.yaml")
+			l.must(t, fix.lastCommand())
+			wantOnlyRaised(t, deployment, before, h.containers(t, namespace))
+			if after := h.containers(t, namespace)[deployment]; !slices.Equal(after.Env, before[deployment].Env) {
+				t.Errorf("the variables changed to %v", after.Env)
+			}
+			// No kubelet reports usage here, so a watch without a restart is the best answer.
+			out, _ := l.run(t.Context(), fix.Verify+" --for=2s --access=api -o json 2>stderr")
+			if a := mustJSON[verified](t, []byte(out)).Answer; a.State != "too-early" || a.Reason != "TooShort" {
+				t.Errorf("verify answers %s, %s", a.State, a.Reason)
+			}
+
+			l.write(t, "fix.yaml", fix.Values.Undo)
+			l.must(t, fix.lastCommand())
+			if restored := h.containers(t, namespace); !equality.Semantic.DeepEqual(restored, before) {
+				t.Errorf("after the undo\n%s%v\nwant\n%v", fix.Values.Undo, restored[deployment].Resources, before[deployment].Resources)
+			}
+		})
+	}
+}
+
+func (l terminal) wantNoSecretIn(t *testing.T, bundle string) {
+	t.Helper()
+	content, err := exec.CommandContext(t.Context(), "gzip", "-dc", filepath.Join(l.dir, bundle)).Output()
+	if err != nil || strings.Contains(string(content), plantedSecret) {
+		t.Errorf("%v, or a secret in the bundle", err)
+	}
+}
