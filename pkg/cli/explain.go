@@ -89,6 +89,9 @@ func (o *explainOptions) explainIn(ctx context.Context, s *snapshot.Snapshot, ki
 		}
 		reports = append(reports, r)
 	}
+	if err := o.values.checkOneRelease(reports); err != nil {
+		return err
+	}
 	if len(reports) > 0 {
 		o.cluster.connect(reports)
 		if err := o.write(o.Out, kind, reports, len(names) > 1); err != nil {

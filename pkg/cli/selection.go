@@ -145,6 +145,9 @@ func (o *ExplainPodOptions) runSelection(ctx context.Context) (err error) {
 	if len(reports) == 0 {
 		return errors.Join(errs...)
 	}
+	if err := o.values.checkOneRelease(reports); err != nil {
+		return err
+	}
 	o.cluster.connect(reports)
 	list := report.NewList(report.PodReport, reports)
 	list.Selection = &report.Selection{

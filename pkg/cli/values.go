@@ -9,10 +9,12 @@ import (
 	"os"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/values"
+	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
@@ -102,4 +104,27 @@ func (o *valuesOptions) addTo(s *snapshot.Snapshot) *snapshot.Snapshot {
 		return s
 	}
 	return s.WithValues(o.outline)
+}
+
+// checkOneRelease fails if values without a release's name were searched for the pods of several releases. They are those of only one.
+func (o *valuesOptions) checkOneRelease(reports []report.Report) error {
+	named := map[string]bool{}
+	for _, arg := range o.args {
+		release, _ := splitValuesArg(arg)
+		named[release] = true
+	}
+	releases := map[string]bool{}
+	for _, r := range reports {
+		for _, f := range r.Findings {
+			for _, remedy := range f.Remedies {
+				if remedy.Release != "" && !named[remedy.Release] {
+					releases[remedy.Release] = true
+				}
+			}
+		}
+	}
+	if named[""] && len(releases) > 1 {
+		return fmt.Errorf("the pods belong to the releases %s: use --values RELEASE=FILE", strings.Join(slices.Sorted(maps.Keys(releases)), ", "))
+	}
+	return nil
 }

@@ -94,7 +94,8 @@ func similar(a, b string) bool {
 		a, b = b, a
 	}
 	const minPart = 4
-	return a == b || (len(a) >= minPart && (strings.HasPrefix(b, a) || strings.HasSuffix(b, a)))
+	isPart := strings.HasPrefix(b, a) || strings.HasSuffix(b, a)
+	return a == b || (isPart && len(a) >= minPart)
 }
 
 // identity is the words by which a path may refer to a target, with their scores.

@@ -149,8 +149,9 @@ func (o Outline) bestBlock(t Target) Match {
 	m := choose(unexplained)
 	if m.Sure {
 		best := unexplained[0]
-		namesIt := best.score >= namesContainer || (best.score >= namesComponent && len(t.Containers) == 1)
-		m.Sure = best.isEmpty() && namesIt && (id.own || len(t.Containers) == 1)
+		namesSidecar := id.own && best.score >= namesContainer
+		namesOnlyContainer := len(t.Containers) == 1 && best.score >= namesComponent
+		m.Sure = best.isEmpty() && (namesSidecar || namesOnlyContainer)
 	}
 	return m
 }
@@ -172,7 +173,8 @@ func (e Entry) isFallback() bool {
 		return false
 	}
 	first := wordsOf(e.Path[0])
-	return len(first) > 0 && len(first) <= 2 && slices.Contains([]string{"global", "default", "common"}, first[0]) && !slices.ContainsFunc(wordsOf(e.Path.String()), isSpecific)
+	isDefault := len(first) > 0 && slices.Contains([]string{"global", "default", "common"}, first[0])
+	return isDefault && len(first) <= 2 && !slices.ContainsFunc(wordsOf(e.Path.String()), isSpecific)
 }
 
 func isSpecific(word string) bool { return !slices.Contains(structural, word) }

@@ -61,8 +61,8 @@ type Part struct {
 
 // HoldsValues reports whether the source is an Application or a HelmRelease, and not an operator's resource.
 func (s Source) HoldsValues() bool {
-	group := s.Object.GroupResource().Group
-	return (s.Object.Kind == Application && group == applicationGroup) || (s.Object.Kind == HelmRelease && group == helmReleaseGroup)
+	kind := s.Object.Kind + "." + s.Object.GroupResource().Group
+	return kind == Application+"."+applicationGroup || kind == HelmRelease+"."+helmReleaseGroup
 }
 
 // FromObject reduces a custom resource.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/internal/values"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -80,8 +80,10 @@ func (r *Router) Route(subject report.Subject, remedy report.Remedy) (report.Rem
 			located = append(located, v)
 		}
 	}
-	if len(x.charts) == 1 && len(located) == 1 {
-		x.remedy.Values = &located[0]
+	if len(x.charts) == 1 {
+		if x.remedy.Release = x.charts[0].object.release(); len(located) == 1 {
+			x.remedy.Values = &located[0]
+		}
 	}
 	x.remedy.Steps = steps
 	return x.remedy, located
