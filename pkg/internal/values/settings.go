@@ -54,7 +54,9 @@ var spellings = sync.OnceValue(func() map[string]program.Setting {
 	return all
 })
 
-func bare(name string) string { return strings.ReplaceAll(strings.ToLower(strings.TrimLeft(name, "-")), "_", "-") }
+func bare(name string) string {
+	return strings.ReplaceAll(strings.ToLower(strings.TrimLeft(name, "-")), "_", "-")
+}
 
 // Is reports whether this is the named setting, in any of its spellings.
 func (s Setting) Is(name string) bool {
