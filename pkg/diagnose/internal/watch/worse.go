@@ -54,6 +54,10 @@ func (v *Verdict) oldPodsFailAlike() bool {
 	if v.end == nil {
 		return false
 	}
+	// Events have no exit code, so a restart of a pod that is gone counts by its time alone.
+	if gone := v.log.StoredFailure; gone != nil && gone.Container == v.end.Container && !v.muchSoonerThan(gone.Lasted()) {
+		return true
+	}
 	alike := func(e End) bool {
 		if e.Container != v.end.Container || e.OOM() != v.end.OOM() {
 			return false

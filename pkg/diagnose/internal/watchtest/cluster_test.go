@@ -139,6 +139,9 @@ func (c *cluster) addJob() {
 }
 
 func (c *cluster) remove(p *pod) {
+	if p.started > c.now { // in back-off, so that start never happens
+		p.restarts, p.started = p.restarts-1, p.last.started
+	}
 	c.pods, c.gone = slices.DeleteFunc(c.pods, func(o *pod) bool { return o == p }), append(c.gone, p)
 }
 

@@ -144,7 +144,7 @@ func (c *cluster) addWorkload(lists map[string][]object) {
 func (c *cluster) restartedAndGone() []*pod {
 	var out []*pod
 	for _, p := range c.gone {
-		if p.restarts > 1 && p.started <= c.now && c.now-p.started < time.Hour {
+		if p.restarts > 0 && c.now-p.started < time.Hour {
 			out = append(out, p)
 		}
 	}

@@ -78,6 +78,9 @@ func TestSituations(t *testing.T) {
 		"an OOM kill months after a limit was lowered": {kind: deploy, want: "failing OOMKilled", edit: func(_ *run, old, latest *template) {
 			old.limit, latest.applied, latest.failsAfter = 1024, -90*24*h, 11*m
 		}},
+		"a lower limit changes nothing about an older OOM kill": {kind: deploy, from: 5 * m, want: "failing OOMKilled", edit: func(_ *run, old, latest *template) {
+			old.limit, old.failsAfter, latest.failsAfter = 520, 90*time.Second, 90*time.Second
+		}},
 		"an outage after a harmless change": {kind: deploy, want: "failing Restarted", edit: func(r *run, old, latest *template) {
 			old.limit, latest.image, r.outage = 1024, "app:2", 2*m
 		}},

@@ -144,6 +144,9 @@ func changed(rng *rand.Rand, t template, applied time.Duration, kind workload.Ki
 	case 9:
 		t.request, t.limit, t.waiting, t.harmful = 99000, 99000, "Unschedulable", true
 	}
+	if kind.Group == workload.Job.Group { // a later failure would never happen
+		t.failsAfter = min(t.failsAfter, jobLength-tick)
+	}
 	return t
 }
 
