@@ -191,7 +191,7 @@ func largerHeap(p *profile.Profile, now ceiling, heap uint64, goal string, limit
 	}
 	remedies := []report.Remedy{Apply(p, edit.Raising(), goal, raised)}
 	runtimeDefault := now.Flag == nil && !now.OfApp && p.Runtime.HeapPercent > 0
-	if raised == 0 && (now.FollowsLimit() || runtimeDefault) {
+	if followsLimit := now.FollowsLimit() || runtimeDefault; raised == 0 && followsLimit && !misplaced {
 		// The default heap is about the same under all smaller limits.
 		need := Need{Limit: max(2*min(limit, largest), Gi), Why: "the heap grows with it."}
 		remedies = Choice{Edit: edit.Raising(), Goal: goal, Leads: true, Need: &need, If: "To leave the heap options as they are"}.Remedies(p)

@@ -206,12 +206,13 @@ func manyWorkers(u full) (cause, bool) {
 	if w.configured {
 		why.because = []report.Evidence{w.flag.Evidence}
 	}
+	s, known := u.workerSetting(w)
 	var need memsize.Need
 	if w.each > 0 {
 		why.text = fmt.Sprintf("%d %s processes of up to %s each share the limit", w.workers, u.holders()[0].name(), memsize.Text(w.each))
 		// They were killed while they grew, so their sizes are a lower bound.
 		all := memsize.WithHeadroom(w.workers*w.each + w.parent)
-		if measured := w.grown && w.configured && all > u.limit; measured || all > memsize.StepOn(u.Pod, u.limit) {
+		if measured := w.grown && known && all > u.limit; measured || all > memsize.StepOn(u.Pod, u.limit) {
 			need = memsize.Need{Limit: all, Why: fmt.Sprintf("that holds %d workers.", w.workers)}
 			why.arithmetic = fmt.Sprintf("%d × %s + %s + 25%% ≈ %s", w.workers, memsize.Text(w.each), memsize.Text(w.parent), memsize.Text(all))
 		}
@@ -220,7 +221,6 @@ func manyWorkers(u full) (cause, bool) {
 	if w.each > 0 {
 		want = max(min(w.fitting(u.limit), w.workers/3*2), 1)
 	}
-	s, known := u.workerSetting(w)
 	if !known {
 		// On a small node, many numbers match by chance.
 		if cpus := u.nodeCPUs(); cpus >= minCPUs && (followsCPUs(w.workers, cpus) || w.workers+1 == cpus) {
