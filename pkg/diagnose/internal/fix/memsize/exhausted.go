@@ -176,9 +176,10 @@ func largerHeap(p *profile.Profile, now ceiling, heap uint64, goal string, limit
 	// The heap that filled was within the limit, so whatever set it, an override of that size cannot shrink it.
 	cannotShrink := jvm && limit > 0 && heap >= limit
 	edit := setHeap(p, now.Heap, heap, now.observed)
+	mayOverride := p.App.Name == "" && !fix.Managed(p.Pod)
 	switch {
 	case misplaced:
-	case cannotShrink && !now.observed && p.App.Name == "" && !fix.Managed(p.Pod):
+	case cannotShrink && !now.observed && mayOverride:
 		edit = setJVM(p, nil, heapRoles(), setting.Sized(s, heap))
 	case now.overridden && !jvm:
 		edit = setting.In(p, setting.InEntrypoint, setting.Sized(s, heap))

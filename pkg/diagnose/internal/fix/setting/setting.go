@@ -4,6 +4,7 @@ package setting
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -52,10 +53,12 @@ const (
 // Set changes a setting where it is in effect now, together with further ones in the same place.
 func Set(p *profile.Profile, options ...Option) Edit {
 	s, f := options[0], p.Effective(options[0].Setting).Flag
+	options = append(slices.Clip(options), largerCompanions(p, s)...)
+	envDecides := f == nil || f.Source == profile.Env || s.Script
 	switch {
 	case f != nil && (f.Source == profile.ConfigMap || f.Source == profile.Args):
 		return InPlaceOf(p, f, options...)
-	case s.Form == program.Variable && (f == nil || f.Source == profile.Env || s.Script):
+	case s.Form == program.Variable && envDecides:
 		return asVariables(p, f, options)
 	case f != nil && f.Source == profile.Env && f.Form != program.Variable:
 		return InVariable(p, f.Variable, []program.Role{s.Role}, options...)
@@ -63,6 +66,18 @@ func Set(p *profile.Profile, options ...Option) Edit {
 		return InPlaceOf(p, f, options...)
 	}
 	return In(p, "", options...)
+}
+
+// largerCompanions lowers the counts that were seen above a new one, because the program would not start with them.
+func largerCompanions(p *profile.Profile, o Option) []Option {
+	count, err := strconv.ParseFloat(o.Value, 64)
+	var out []Option
+	for _, name := range o.Companions {
+		if s, _ := program.Named(name); err == nil && p.Effective(s).Flag != nil && p.Effective(s).Number > count {
+			out = append(out, Option{s, o.Value})
+		}
+	}
+	return out
 }
 
 // In is an edit that the user makes in a place.

@@ -101,7 +101,8 @@ func sizedByNode(u full) (cause, bool) {
 	if u.killed && virtual/4 >= u.limit {
 		why.text += fmt.Sprintf(". %s had reserved %s", u.name(), memsize.Text(virtual))
 	}
-	why.remedies = u.bySetting(memsize.Choice{Edit: edit, Leads: matches && s.KeepsServing(), If: "If it is set already",
+	usualDefault := s.Follows == program.OpenFiles && s.Count > 0 // as on a host with an ordinary open-file limit
+	why.remedies = u.bySetting(memsize.Choice{Edit: edit, Leads: matches && (s.KeepsServing() || usualDefault), If: "If it is set already",
 		Goal: fmt.Sprintf("Set %s, so that %s no longer sizes itself by the node.", s.Label(), s.Program)})
 	return why, true
 }
@@ -150,11 +151,12 @@ func poolTooLarge(u full) (cause, bool) {
 	if s.Share > 0 {
 		choice.Goal = fmt.Sprintf("Give %s %d%% of the limit.", s.Label(), s.Share)
 	}
-	switch _, fits := s.Fit(u.limit); {
+	_, fits := s.Fit(u.limit)
+	switch seenTooLarge := s.Flag != nil && s.Flag.Bytes > u.limit/5*3; {
 	case s.Unlimited():
 		why.reason, why.text = reasonUnboundedCache, setting.Source(*s.Flag)+" removes the cap, so it most likely fills any limit"
 		choice.Goal = fmt.Sprintf("Cap %s.", s.Label())
-	case s.Flag != nil && s.Flag.Bytes > u.limit/5*3 && (fits || !s.Confirmed()):
+	case seenTooLarge && (fits || !s.Confirmed()):
 		why.text, choice.Need = setting.Source(*s.Flag)+" leaves too little of the limit for the rest of the program", needOfCache(s.Flag.Bytes)
 	case s.Flag == nil && named && u.mayBeFullCache(s):
 		why.text = fmt.Sprintf("Most likely %s's %s is too large for the limit", s.Program, s.Label())
