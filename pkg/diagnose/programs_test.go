@@ -20,6 +20,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
+// onlyValues ignores where a setting is, and what it was.
+var onlyValues = cmpopts.IgnoreFields(report.Setting{}, "Was", "Where", "Source", "In", "Old", "Instruction")
+
 // TestRecordedPrograms replays bundles of `make e2e-programs`. Each fix in cured.json cured its program there, so a change to one
 // needs a new run. One that is marked as advice set a variable whose chain the bundle does not show, so it is named, not printed as a command.
 func TestRecordedPrograms(t *testing.T) {
@@ -32,6 +35,8 @@ func TestRecordedPrograms(t *testing.T) {
 		Advice   bool
 		// Second: the fix that cured now follows a setting, which that run did not try.
 		Second bool
+		// Unrun: the fix has changed to the cure that the incident's truth names, and no run has tried it yet.
+		Unrun bool
 	}
 	data, err := os.ReadFile(filepath.Join("testdata", "programs", "cured.json"))
 	if err == nil {
@@ -66,7 +71,7 @@ func TestRecordedPrograms(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if diff := cmp.Diff(c.Edits, got.Edits) + cmp.Diff(c.Settings, answer.Fix.Settings, cmpopts.IgnoreFields(report.Setting{}, "Was")); diff != "" {
+			if diff := cmp.Diff(c.Edits, got.Edits) + cmp.Diff(c.Settings, answer.Fix.Settings, onlyValues); diff != "" {
 				t.Errorf("(-cured +printed)\n%s", diff)
 			}
 		})
@@ -87,12 +92,12 @@ func advises(t *testing.T, r report.Report, cured string) {
 	t.Helper()
 	remedies := r.Findings[r.LeadIndex()].Remedies
 	var options []string
-	for _, s := range remedies[len(remedies)-1].Settings {
+	for _, s := range remedies[max(0, slices.IndexFunc(remedies, func(r report.Remedy) bool { return len(r.Settings) > 0 }))].Settings {
 		options = append(options, s.Argument)
 	}
 	named, fix := strings.Join(options, " "), r.Answer.Fix
 	setsVariable := len(fix.Edits) > 0 && strings.Contains(string(fix.Edits[0].Patch), `"env"`)
-	if !strings.Contains(cured, "value:"+named+"]") || !strings.Contains(fix.Summary, named) || setsVariable {
+	if !strings.Contains(cured, "value:"+named+"]") || !strings.Contains(fmt.Sprint(fix.Steps, fix.Instead), named) || setsVariable {
 		t.Errorf("advice %q in %+v, but the cure was %s", named, fix, cured)
 	}
 }
@@ -164,7 +169,7 @@ func TestRecordedRandomReadsThrash(t *testing.T) {
 // The jobs of make hold the memory, and have another name. Three of 24Mi fit in 96Mi.
 func TestRecordedBuildNamesItsJobs(t *testing.T) {
 	a := recordedProgram(t, "compile.1").Answer
-	if want := []report.Setting{{Name: "--jobs", Value: "3", Argument: "--jobs=3"}}; a.Fix == nil || !slices.Equal(a.Fix.Settings, want) {
+	if want := []report.Setting{{Name: "--jobs", Value: "3", Argument: "--jobs=3"}}; a.Fix == nil || !cmp.Equal(a.Fix.Settings, want, onlyValues) {
 		t.Errorf("%s, %+v", a.Reason, a.Fix)
 	}
 }

@@ -268,7 +268,7 @@ type Setting struct {
 	Was string `json:"was,omitempty"`
 	// Where names the place to set it, if that is known.
 	Where string `json:"where,omitempty"`
-	// Source is where the present value comes from: "args", "env", "configMap", "image" or "default". In is its variable, or
+	// Source is where the present value was seen, if it was: "args", "env", "configMap" or "image". In is its variable, or
 	// "CONFIGMAP/KEY", and Old is its text there.
 	Source string `json:"source,omitempty"`
 	In     string `json:"in,omitempty"`

@@ -4,7 +4,7 @@ package main
 // plugin saw them.
 var placed = []incident{
 	{
-		name: "sessions", kind: statefulSet, memory: "64Mi", listens: true, client: "exec python3 -S holdout.py memcached 240",
+		name: "visits", kind: statefulSet, memory: "64Mi", listens: true, client: "exec python3 -S holdout.py memcached 240",
 		entrypoint: entrypoint{program: `exec memcached "$@"`}, podArgs: []string{"-u", "nobody", "-t", "1", "-m", "192", "-c", "192"},
 		cause: pool, settings: []string{"--memory-limit", "-m"}, cheapest: "64Mi",
 		truth: "memcached has -m 192 in its args, beside -c 192, and a client fills it. Cure: -m 40, or about 230Mi.",
@@ -22,7 +22,7 @@ var placed = []incident{
 		truth: "gunicorn has -w 7 in its args, and each worker takes about 35 MiB. Cure: 2 workers, or about 290Mi.",
 	},
 	{
-		name: "invoices", memory: "192Mi",
+		name: "receipts", memory: "192Mi",
 		entrypoint: entrypoint{program: `exec java "$@"`}, podArgs: []string{"-XX:TieredStopAtLevel=1", "-Xms400m", "-Xmx400m", "Service", "cache", "60", "0", "1300"},
 		cause: pool, settings: []string{"-Xmx"}, cheapest: "192Mi",
 		truth: "A JVM has -Xms400m -Xmx400m in its args; 60 MiB are live. Cure: both at about 112m, or a limit of about 490Mi.",
@@ -33,15 +33,14 @@ var placed = []incident{
 		truth: "A JVM has -Xmx64m beside another option in JAVA_TOOL_OPTIONS, and needs 100 MiB. Cure: a heap of about 160m, keeping -Dregion; no limit helps.",
 	},
 	{
-		name: "preview", memory: "384Mi", entrypoint: entrypoint{program: "exec node", args: "render.js 90"}, env: map[string]string{"NODE_OPTIONS": "--max-old-space-size=56"},
+		name: "charts", memory: "384Mi", entrypoint: entrypoint{program: "exec node", args: "render.js 90"}, env: map[string]string{"NODE_OPTIONS": "--max-old-space-size=56"},
 		cause: ownLimit, settings: []string{"--max-old-space-size"}, cheapest: "384Mi",
 		truth: "Node.js has a heap of 56 MiB in NODE_OPTIONS, and needs 90 MiB. Cure: raise that flag; no limit helps.",
 	},
 	{
-		name: "profiles", memory: "128Mi", listens: true, judge: allWorkersSteady,
-		entrypoint: entrypoint{program: "exec gunicorn --timeout 600 web:app"}, env: map[string]string{"WEB_CONCURRENCY": "6"},
-		cause: workers, settings: []string{"WEB_CONCURRENCY"}, cheapest: "128Mi",
-		truth: "gunicorn takes 6 workers of about 35 MiB from WEB_CONCURRENCY. Cure: 2 workers, or about 255Mi.",
+		name: "profiles", memory: "224Mi", entrypoint: java("cache 70 0 1300"), env: map[string]string{"JDK_JAVA_OPTIONS": "-Xms320m -Xmx320m"},
+		cause: pool, settings: []string{"-Xmx"}, cheapest: "224Mi",
+		truth: "A JVM has a heap of 320m in JDK_JAVA_OPTIONS; 70 MiB are live. Cure: both flags at about 128m, or about 410Mi.",
 	},
 	{
 		name: "pricing", memory: "192Mi", entrypoint: java("cache 60 0 1300", "$JAVA_OPTS"), variables: map[string]string{"JAVA_OPTS": "-Xms448m -Dregion=eu -Xmx448m", "REGION": "eu"},

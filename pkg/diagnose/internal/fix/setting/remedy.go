@@ -119,10 +119,14 @@ func (e Edit) text(o Option) string {
 
 // present is the flag that an option replaces, if that was seen.
 func (e Edit) present(o Option) *profile.Flag {
-	if f := e.profile.Effective(o.Setting).Flag; f != nil && f.Name == o.Name {
-		return f
+	f := e.profile.Effective(o.Setting).Flag
+	if f == nil || f.Name != o.Name {
+		return nil
 	}
-	return nil
+	if inOtherVariable := f.Variable != "" && !e.inConfigMap() && f.Variable != e.variable; inOtherVariable {
+		return nil
+	}
+	return f
 }
 
 // Clause says what to set where: "set -Xmx608m in JAVA_OPTS".
@@ -169,19 +173,18 @@ func (e Edit) instruction() string {
 }
 
 var sourceNames = map[profile.Source]string{
-	profile.Env: "env", profile.Args: "args", profile.ConfigMap: "configMap", profile.CommandLine: "image", profile.AppDefault: "default", profile.RuntimeDefault: "default",
+	profile.Env: "env", profile.Args: "args", profile.ConfigMap: "configMap", profile.CommandLine: "image",
 }
 
 func (e Edit) settings(byCommand bool) []report.Setting {
 	var out []report.Setting
 	for _, o := range e.options {
-		s := report.Setting{Name: cmp.Or(o.Label, o.Name), Value: o.Value, Argument: e.row().AsArgument(o.Setting, o.Value), Where: e.place(), ByCommand: byCommand, Instruction: e.instruction(),
-			Source: sourceNames[e.profile.Effective(o.Setting).Source]}
+		s := report.Setting{Name: cmp.Or(o.Label, o.Name), Value: o.Value, Argument: e.row().AsArgument(o.Setting, o.Value), Where: e.place(), ByCommand: byCommand, Instruction: e.instruction()}
 		if e.inConfigMap() {
-			s.Argument = e.text(o)
+			s.Argument, s.Source = e.text(o), sourceNames[profile.ConfigMap]
 		}
 		if f := e.present(o); f != nil {
-			s.Was, s.Old, s.In = f.Value, cmp.Or(f.Written, f.Text()), f.Variable
+			s.Source, s.Was, s.Old, s.In = sourceNames[f.Source], f.Value, cmp.Or(f.Written, f.Text()), f.Variable
 			if f.Source == profile.ConfigMap {
 				s.In = f.ConfigMap + "/" + f.Key
 			}
