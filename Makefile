@@ -43,7 +43,7 @@ CLI := github.com/noderes/kubectl-noderes/pkg/cli
 LDFLAGS := -s -w -X $(CLI).version=$(VERSION) -X $(CLI).commit=$(COMMIT) -X $(CLI).date=$(DATE)
 
 .DEFAULT_GOAL := build
-.PHONY: demo build test conformance conformance-build conformance-all conformance-karpenter conformance-karpenter-build conformance-plan bench-karpenter integration integration-build integration-karpenter integration-karpenter-build integration-history integration-history-build integration-victoria e2e e2e-build e2e-programs programs-test programs-test-build page-test page-test-build lint fmt vet staticcheck golangci-lint bench bench-reader bench-growth bench-plan bench-from bench-scale fuzz update-golden generate record-demo dist publish krew krew-test check-api check-workflows bench-startup sweeps race clean
+.PHONY: demo build test conformance conformance-build conformance-all conformance-karpenter conformance-karpenter-build conformance-plan bench-karpenter integration integration-build integration-karpenter integration-karpenter-build soak integration-history integration-history-build integration-victoria e2e e2e-build e2e-programs programs-test programs-test-build page-test page-test-build lint fmt vet staticcheck golangci-lint bench bench-reader bench-growth bench-plan bench-from bench-scale fuzz update-golden generate record-demo dist publish krew krew-test check-api check-workflows bench-startup sweeps race clean
 
 ## demo: build, then explain two recorded Deployments, verify a fix, and explain a rejected pod and a NodePool
 demo:
@@ -126,6 +126,10 @@ integration-build:
 ## integration-karpenter: the same with Karpenter 1.14 and its kwok provider: what the plugin says of nodes and plans for them, and what Karpenter then does
 integration-karpenter: integration-karpenter-build
 	cd test/integration && $(GO) test -count=1 -timeout 40m -v ./karpenter
+
+## soak: asks again and again while that cluster rolls out, scales, drifts and drains, for DURATION; MOMENTS is a directory for bundles
+soak: integration-karpenter-build
+	cd test/integration && $(GO) test -count=1 -timeout 0 -v -tags soak -run TestSoak ./karpenter -duration $(or $(DURATION),20m) -moments '$(abspath $(MOMENTS))' -baseline '$(abspath $(BASELINE))'
 
 integration-karpenter-build:
 	cd test/integration && $(GO) run . karpenter

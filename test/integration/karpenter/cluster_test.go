@@ -66,6 +66,12 @@ type cluster struct {
 
 func start(ctx context.Context, t *testing.T) *cluster {
 	t.Helper()
+	return startWith(ctx, t, "stages.yaml")
+}
+
+// startWith starts a cluster whose nodes and pods follow a file of kwok's stages.
+func startWith(ctx context.Context, t *testing.T, stages string, options ...plane.Option) *cluster {
+	t.Helper()
 	binaries := filepath.Join("..", "binaries")
 	programs, err := plane.Find(binaries, plane.Karpenter)
 	if errors.Is(err, plane.ErrNotBuilt) {
@@ -74,7 +80,7 @@ func start(ctx context.Context, t *testing.T) *cluster {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p, err := plane.Start(ctx, programs)
+	p, err := plane.Start(ctx, programs, options...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -92,7 +98,7 @@ func start(ctx context.Context, t *testing.T) *cluster {
 	if c.dynamic, err = dynamic.NewForConfig(config); err != nil {
 		t.Fatal(err)
 	}
-	if err := p.StartKwok(filepath.Join("..", "testdata", "stages.yaml")); err != nil {
+	if err := p.StartKwok(filepath.Join("..", "testdata", stages)); err != nil {
 		t.Fatal(err)
 	}
 	c.define(ctx, t, binaries)

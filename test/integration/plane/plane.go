@@ -28,7 +28,16 @@ type Plane struct {
 	apiArgs   []string
 	stop      sync.Once
 
-	authorization string // the API server's flag
+	authorization   string // the API server's flag
+	controllerFlags []string
+}
+
+// WithControllerFlags passes more flags to the controller manager.
+func WithControllerFlags(flags ...string) Option {
+	return func(p *Plane) error {
+		p.controllerFlags = append(p.controllerFlags, flags...)
+		return nil
+	}
 }
 
 // Start starts etcd, the API server, the scheduler and the controller manager, and returns when the API server is ready. Until then,
@@ -284,9 +293,9 @@ func (p *Plane) startControllers() error {
 		more                []string
 	}{
 		{"kube-scheduler", "system:kube-scheduler", "scheduler", nil},
-		{"kube-controller-manager", "system:kube-controller-manager", "controllers", []string{
+		{"kube-controller-manager", "system:kube-controller-manager", "controllers", append([]string{
 			"--service-account-private-key-file=" + p.path("sa.key"), "--root-ca-file=" + p.path("ca.crt"), "--use-service-account-credentials",
-		}},
+		}, p.controllerFlags...)},
 	} {
 		config, err := p.Kubeconfig(c.user)
 		if err != nil {

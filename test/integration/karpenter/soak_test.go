@@ -1,0 +1,292 @@
+//go:build unix && soak
+
+package karpenter
+
+import (
+	"context"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/noderes/kubectl-noderes/test/integration/plane"
+)
+
+var (
+	soakFor  = flag.Duration("duration", 20*time.Minute, "how long the soak asks")
+	moments  = flag.String("moments", "", "directory for a bundle of every round, and for each wrong answer")
+	baseline = flag.String("baseline", "", "another build of the plugin, which is asked the same; its count is only printed")
+)
+
+const (
+	askEvery = 8 * time.Second
+	// refutedWithin is how long a proven answer has to hold.
+	refutedWithin = time.Minute
+	// leastLeading is the share of the answers about its subject that a fault has to lead.
+	leastLeading = 0.98
+)
+
+// A fault is planted once and lasts. Its code has to lead the answer about its subject.
+type fault struct{ kind, name, code string }
+
+// The fault of kind node is on both nodes of the Deployment pinned.
+var faults = []fault{
+	{"nodepool", pdbPool, "pdb-blocks"},
+	{"nodepool", frozenPool, "budget-zero-always"},
+	{"node", pinnedPool, "pod-do-not-disrupt"},
+	{"deploy", "leaks", "container-memory-limit-oom"},
+	{"deploy", "typo", "image-not-pulled"},
+}
+
+// plantedCodes are the warnings that the faults justify, by the NodePool or Deployment that has them.
+var plantedCodes = map[string][]string{
+	pdbPool: {"pdb-blocks"}, frozenPool: {"budget-zero-always"}, pinnedPool: {"pod-do-not-disrupt"},
+	"leaks": {"container-memory-limit-oom", "crash-loop-backoff"}, "typo": {"image-not-pulled"},
+}
+
+type soakReport struct {
+	Metadata struct{ Name string }
+	Answer   struct{ Code, Confidence, Headline string }
+	Findings []struct {
+		Code, Severity, Summary string
+		Subject                 struct{ Kind, Name string }
+	}
+}
+
+// A claim is a proven answer that a node stays.
+type claim struct {
+	node, code string
+	at         time.Time
+}
+
+// A score counts the answers of one build.
+type score struct {
+	name, plugin   string
+	answers, wrong int
+	// kinds counts what was wrong; an answer can have several.
+	kinds        map[string]int
+	asked, leads map[fault]int
+	claims       []claim
+}
+
+type soak struct {
+	life
+	round int
+	// poolOf has the NodePool of every node and NodeClaim that was seen, consolidated when Karpenter chose a node for that.
+	poolOf       map[string]string
+	consolidated map[string]time.Time
+	drifted      map[string]bool
+}
+
+// TestSoak: in a cluster that is always in motion, nothing healthy gets a warning, and each lasting fault leads its subject's answer.
+func TestSoak(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), *soakFor+10*time.Minute)
+	defer cancel()
+	// On a loaded machine kwok renews leases late, which would make healthy nodes NotReady.
+	c := startWith(ctx, t, "soak-stages.yaml", plane.WithControllerFlags("--node-monitor-grace-period=1h", "--node-startup-grace-period=1h"))
+	s := &soak{life: life{cluster: c}, poolOf: map[string]string{}, consolidated: map[string]time.Time{}, drifted: map[string]bool{}}
+	scores := []*score{newScore("plugin", s.plugin)}
+	if *baseline != "" {
+		scores = append(scores, newScore("baseline", *baseline))
+	}
+	if *moments != "" {
+		if err := os.MkdirAll(*moments, 0o750); err != nil {
+			t.Fatal(err)
+		}
+	}
+	s.begin(ctx, t)
+	for begin := time.Now(); time.Since(begin) < *soakFor; s.round++ {
+		next := time.Now().Add(askEvery)
+		if time.Since(begin) >= time.Duration(s.steps)*stepEvery {
+			if step := s.step(ctx, t); step != "" {
+				t.Logf("round %d, after %.0f s: %s", s.round, time.Since(begin).Seconds(), step)
+			}
+		}
+		s.drain(ctx, t)
+		s.askAll(ctx, t, scores)
+		time.Sleep(time.Until(next))
+	}
+	t.Logf("%d rounds; Karpenter consolidated %d nodes and replaced %d for drift", s.round, len(s.consolidated), len(s.drifted))
+	for _, sc := range scores {
+		s.refute(t, sc)
+		t.Log(sc)
+	}
+	sc := scores[0]
+	if sc.wrong > 0 {
+		t.Errorf("%d of %d answers are wrong", sc.wrong, sc.answers)
+	}
+	for _, f := range faults {
+		if sc.asked[f] == 0 || float64(sc.leads[f]) < leastLeading*float64(sc.asked[f]) {
+			t.Errorf("%s leads %d of %d answers about %s %s", f.code, sc.leads[f], sc.asked[f], f.kind, f.name)
+		}
+	}
+}
+
+func newScore(name, plugin string) *score {
+	return &score{name: name, plugin: plugin, kinds: map[string]int{}, asked: map[fault]int{}, leads: map[fault]int{}}
+}
+
+func (sc *score) String() string {
+	lines := []string{fmt.Sprintf("%s: %d of %d answers are wrong", sc.name, sc.wrong, sc.answers)}
+	for _, kind := range slices.Sorted(maps.Keys(sc.kinds)) {
+		lines = append(lines, fmt.Sprintf("%5d %s", sc.kinds[kind], kind))
+	}
+	for _, f := range faults {
+		lines = append(lines, fmt.Sprintf("%s leads %d of %d answers", f.code, sc.leads[f], sc.asked[f]))
+	}
+	return strings.Join(lines, "\n")
+}
+
+// observe notes what Karpenter is doing, and returns the nodes of the healthy pool.
+func (s *soak) observe(ctx context.Context, t *testing.T) (healthy []string) {
+	t.Helper()
+	for _, c := range s.list(ctx, t, nodeClaims) {
+		node, _, _ := unstructured.NestedString(c.Object, "status", "nodeName")
+		pool := c.GetLabels()[poolLabel]
+		s.poolOf[node], s.poolOf[c.GetName()] = pool, pool
+		if node != "" && pool == healthyPool {
+			healthy = append(healthy, node)
+		}
+		switch {
+		case !is(c, "DisruptionReason"):
+		case is(c, "Drifted"):
+			s.drifted[node] = true
+		case s.consolidated[node].IsZero():
+			s.consolidated[node] = time.Now()
+		}
+	}
+	return healthy
+}
+
+// askAll asks one round of questions. A command with several names gives an answer for each.
+func (s *soak) askAll(ctx context.Context, t *testing.T, scores []*score) {
+	t.Helper()
+	healthy, pinned := s.observe(ctx, t), s.places(ctx, t)[pinnedPool]
+	someNodes := []string{"explain", "node", pinned}
+	if len(healthy) > 0 {
+		someNodes = append(someNodes, healthy[s.round%len(healthy)])
+	}
+	for _, question := range [][]string{
+		{"scan", "-A"},
+		{"explain", "nodepool", healthyPool, pdbPool, frozenPool},
+		someNodes,
+		{"explain", "deploy", []string{"web", "api"}[s.round%2]},
+		{"explain", "deploy", []string{"leaks", "typo"}[s.round%2]},
+	} {
+		for _, sc := range scores {
+			s.judge(ctx, t, sc, question, pinned)
+		}
+	}
+	if *moments != "" {
+		file := filepath.Join(*moments, fmt.Sprintf("%03d.tar.gz", s.round))
+		if _, errs, err := plane.Noderes(ctx, s.plugin, s.Dir(), s.kubeconfig, "collect", "nodepool", "--access=api", "-o", file); err != nil {
+			t.Errorf("collect: %v\n%s", err, errs)
+		}
+	}
+}
+
+func (s *soak) judge(ctx context.Context, t *testing.T, sc *score, question []string, pinned string) {
+	t.Helper()
+	// No debug pods: kwok cannot run them.
+	out, errs, err := plane.Noderes(ctx, sc.plugin, s.Dir(), s.kubeconfig, slices.Concat(question, []string{"--access=api", "-o", "json"})...)
+	var list struct {
+		soakReport
+		Items []soakReport
+	}
+	if err == nil {
+		err = json.Unmarshal(out, &list)
+	}
+	if err != nil {
+		if removed := question[1] == "node" && !slices.Contains(s.observe(ctx, t), question[len(question)-1]); !removed {
+			sc.answers++
+			s.wrong(t, sc, out, map[string]string{"error": fmt.Sprintf("%v: %v: %s", question, err, errs)})
+		}
+		return
+	}
+	if list.Items == nil {
+		list.Items = []soakReport{list.soakReport}
+	}
+	s.observe(ctx, t)
+	for _, r := range list.Items {
+		sc.answers++
+		s.wrong(t, sc, out, s.falseAlarms(r))
+		subject := r.Metadata.Name
+		switch {
+		case question[1] == "deploy":
+			subject = question[2]
+		case subject == pinned:
+			subject = pinnedPool
+		}
+		if i := slices.IndexFunc(faults, func(f fault) bool { return f.kind == question[1] && f.name == subject }); i >= 0 {
+			if sc.asked[faults[i]]++; r.Answer.Code == faults[i].code {
+				sc.leads[faults[i]]++
+			} else {
+				t.Logf("%s, round %d: %s leads for %s: %s", sc.name, s.round, r.Answer.Code, subject, r.Answer.Headline)
+			}
+		}
+		if question[1] == "node" && r.Answer.Confidence == "proven" && saysItStays(r.Answer.Code) {
+			sc.claims = append(sc.claims, claim{r.Metadata.Name, r.Answer.Code, time.Now()})
+		}
+	}
+}
+
+// saysItStays leaves out the codes that describe a state with an end of its own.
+func saysItStays(code string) bool {
+	return slices.Contains(keeps, code) && !slices.Contains([]string{"already-disrupting", "nodeclaim-not-initialized", "consolidate-after-running", "budget-used-up"}, code)
+}
+
+// falseAlarms are the summaries of the warnings and critical findings that no fault justifies, by code.
+func (s *soak) falseAlarms(r soakReport) map[string]string {
+	out := map[string]string{}
+	for _, f := range r.Findings {
+		owner, _, _ := strings.Cut(f.Subject.Name, "-") // a pod's Deployment
+		if pool, ok := s.poolOf[f.Subject.Name]; ok {
+			owner = pool
+		}
+		if f.Severity != "info" && !slices.Contains(plantedCodes[owner], f.Code) {
+			out[f.Code] = f.Summary
+		}
+	}
+	return out
+}
+
+// wrong counts an answer that has any of the problems, and saves it.
+func (s *soak) wrong(t *testing.T, sc *score, answer []byte, problems map[string]string) {
+	t.Helper()
+	if len(problems) == 0 {
+		return
+	}
+	sc.wrong++
+	for kind, text := range problems {
+		const examples = 3
+		if sc.kinds[kind]++; sc.kinds[kind] <= examples {
+			t.Logf("%s, round %d: %s: %s", sc.name, s.round, kind, text)
+		}
+	}
+	if *moments != "" && len(answer) > 0 {
+		if err := os.WriteFile(filepath.Join(*moments, fmt.Sprintf("%03d-%s-%d.json", s.round, sc.name, sc.wrong)), answer, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// refute counts the proven answers that a node stays which Karpenter then consolidated, although no workload had shrunk.
+func (s *soak) refute(t *testing.T, sc *score) {
+	t.Helper()
+	for _, c := range sc.claims {
+		chosen := s.consolidated[c.node]
+		soonAfter := chosen.After(c.at) && chosen.Sub(c.at) <= refutedWithin
+		shrank := slices.ContainsFunc(s.shrunk, func(at time.Time) bool { return at.After(c.at) && at.Before(chosen) })
+		if soonAfter && !shrank {
+			s.wrong(t, sc, nil, map[string]string{"refuted " + c.code: fmt.Sprintf("Karpenter chose node %s %.0f s later", c.node, chosen.Sub(c.at).Seconds())})
+		}
+	}
+}
