@@ -126,6 +126,9 @@ func (c *collector) node(ctx context.Context, name string, object nodeObject) {
 		c.skipSecondSample(name, configz, metrics, received)
 	}
 	all := c.nodeFiles(ctx, name, object.data, configz, silent)
+	if c.nodes.access != AccessAPI {
+		c.readPodsAgain(ctx, name)
+	}
 	if !all && !measured {
 		c.mu.Lock()
 		c.unmeasured[name] = true

@@ -23,6 +23,7 @@ const (
 	tierBlocks                                      // a blocker whose fix frees nothing
 	tierRemovable                                   // no blocker is known
 	tierNeedEnds                                    // a need that a change removes
+	tierWaits                                       // a timer, after which nodes are removed
 	tierNeeded                                      // the nodes are needed regardless
 
 	tierUrgent     // what the other problems have to wait for
@@ -30,6 +31,7 @@ const (
 	tierOver       // such a problem that is over
 	tierDecisive   // settles the question, whatever else is noted
 	tierCause      // any other cause
+	tierPassing    // a state that ends by itself
 	tierOpen       // the question was examined and has no definite answer
 	tierSideNote   // a warning about something that was not asked
 	tierIncomplete // a check of a pod could not run
@@ -82,6 +84,8 @@ func podTiers(r check.Ranking, healthy bool) []check.Tier {
 			return tierOver
 		case f.Code.Has(report.Decisive) && f.Headline != "":
 			return tierDecisive
+		case f.Code.Has(report.AllClear) && role == report.RoleUnknown:
+			return tierOpen // the all-clear does not hold for the recent past
 		case f.Code.Has(report.Minor):
 			return tierSideNote
 		case role == report.RoleCause && group != report.GroupPlacement:
@@ -137,6 +141,8 @@ func nodeTiers(r check.Ranking, v *report.NodeVerdict, supposed bool) []check.Ti
 			return tierMinor
 		case drifted && f.Severity == report.Info && f.Code.Has(report.ConsolidationOnly):
 			return tierOpen // a drifted node does not wait for consolidation
+		case f.Passing && !f.Code.Has(report.Forced): // nothing holds a node that is already leaving
+			return tierPassing
 		case scaleDown && role == report.RoleCause:
 			return tierCause
 		case scaleDown && role == report.RoleUnknown:
@@ -178,7 +184,7 @@ func weighChurn(r check.Ranking, tiers []check.Tier, asked string) []check.Tier 
 func weighBlockers(r check.Ranking, tiers []check.Tier, v *report.NodeVerdict) {
 	i, consolidates := check.Lead(r.Findings, tiers), scaledown.Consolidates(r.Findings)
 	if isNeed(r.Findings[i]) {
-		i = slices.IndexFunc(r.Findings, func(f report.Finding) bool { return scaledown.Blocks(f) && !isNeed(f) })
+		i = slices.IndexFunc(r.Findings, func(f report.Finding) bool { return scaledown.Blocks(f) && !isNeed(f) && !f.Passing })
 		if i < 0 || (!consolidates && r.Findings[i].Severity == report.Info) {
 			return
 		}
@@ -215,6 +221,8 @@ func faultTiers(r check.Ranking, kind report.Kind) []check.Tier {
 			return tierProblem
 		case open && f.Code.Has(report.PoolWide):
 			return tierMinor // it blocks nothing that a node is waiting for
+		case f.Passing:
+			return tierPassing
 		case role == report.RoleCause:
 			return tierCause
 		case role == report.RoleUnknown:
@@ -231,7 +239,11 @@ func faultTiers(r check.Ranking, kind report.Kind) []check.Tier {
 
 // asksSize reports whether the answer about a pool is about its size, because no fault of the pool comes first.
 func asksSize(findings []report.Finding, kind report.Kind, pool PoolResult) bool {
-	return pool.Summary != nil && scaledown.AboutSize(findings[check.Lead(findings, faultTiers(check.Ranking{Findings: findings}, kind))])
+	if pool.Summary == nil {
+		return false
+	}
+	lead := findings[check.Lead(findings, faultTiers(check.Ranking{Findings: findings}, kind))]
+	return lead.Passing || scaledown.AboutSize(lead)
 }
 
 // weighPool puts first the finding with the first step of the pool's plan, or without a plan the blocker of the most nodes whose fix
@@ -247,15 +259,16 @@ func weighPool(r check.Ranking, tiers []check.Tier, about report.Subject, pool P
 		}
 	}
 	if i := slices.IndexFunc(r.Findings, hasPlanStep); i >= 0 {
-		if tiers[i] = tierFrees; shrinks > len(check.ShownCheck(r.Findings[i]).Frees) {
+		if tiers[i] = tierFrees; outweighed(r.Findings[i], len(check.ShownCheck(r.Findings[i]).Frees)+1, shrinks) {
 			tiers[i] = tierBlocks
 		}
 		return
 	}
 	lasting := false // an earlier blocker stays
-	for position, b := range pool.Blocking[:min(len(pool.Blocking), maxCandidates)] {
+	blocking := weighPassing(r, tiers, pool.Blocking)
+	for position, b := range blocking[:min(len(blocking), maxCandidates)] {
 		i := findingOf(r.Findings, b)
-		if i < 0 || b.Nodes <= shrinks {
+		if i < 0 || outweighed(r.Findings[i], b.Nodes, shrinks) {
 			continue
 		}
 		if b.Freeable == 0 && r.Findings[i].Subject != about {
@@ -280,6 +293,25 @@ func weighPool(r check.Ranking, tiers []check.Tier, about report.Subject, pool P
 			tiers[i] = min(tiers[i], tierNeedEnds)
 		}
 	}
+}
+
+// outweighed reports whether the removal that the autoscaler is about to make matters more than a blocker of some nodes. That
+// removal is over in minutes, so it never outweighs a warning.
+func outweighed(blocker report.Finding, nodes, shrinks int) bool {
+	return blocker.Severity == report.Info && nodes <= shrinks
+}
+
+// weighPassing returns the blockers that last. A passing one that alone keeps some node comes before the nodes that are needed anyway.
+func weighPassing(r check.Ranking, tiers []check.Tier, all []scaledown.Blocking) (lasting []scaledown.Blocking) {
+	for _, b := range all {
+		switch i := findingOf(r.Findings, b); {
+		case i < 0 || !r.Findings[i].Passing:
+			lasting = append(lasting, b)
+		case b.Freeable > 0 && b.Code.Has(report.Liftable):
+			tiers[i] = min(tiers[i], tierWaits)
+		}
+	}
+	return lasting
 }
 
 // findingOf is the finding that is closest to a blocker; -1 without any.

@@ -146,7 +146,7 @@ func describeNode(n *facts.Node, findings []report.Finding, lead int, d *check.D
 			findings[i].Repeats = f.Repeats || allClear || blocked && undecided
 		}
 		if blocked {
-			d.Status = eventStatus(n.Snap, "Node", n.Name)
+			d.Status = eventStatus(n.Snap, n.At, "Node", n.Name, findings)
 		}
 	}
 	describeCordon(findings, d)

@@ -146,7 +146,7 @@ func (r *Removal) poolQuestion(s *snapshot.Snapshot, kind report.Kind, name stri
 				}
 			}
 			if byKarpenter && d.Code.Has(report.PoolWide) {
-				d.Status = eventStatus(s, "NodePool", name)
+				d.Status = eventStatus(s, r.At, "NodePool", name, findings)
 			}
 		},
 	}

@@ -5,6 +5,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
@@ -24,11 +25,10 @@ func (c *scanner) since(look *workload.Look, pod *corev1.Pod) time.Time {
 
 // isStarting reports whether a pod may still become ready by itself: within the time of its startup probe, or five minutes.
 func (c *scanner) isStarting(pod *corev1.Pod) bool {
-	const usual = 5 * time.Minute
 	if len(pod.Spec.SchedulingGates) > 0 && pod.Spec.NodeName == "" {
 		return true // a controller will remove the scheduling gate
 	}
-	allowed := usual
+	allowed := passing.PodStart
 	for _, k := range pod.Spec.Containers {
 		if p := k.StartupProbe; p != nil {
 			allowed = max(allowed, time.Duration(p.InitialDelaySeconds+max(p.PeriodSeconds, 1)*max(p.FailureThreshold, 1))*time.Second)

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -13,7 +12,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/internal/fragment"
 	"github.com/noderes/kubectl-noderes/pkg/report"
-	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
 // The screen starts from what the user has just seen in kubectl: Kubernetes' own reason, unchanged.
@@ -149,23 +147,4 @@ func entitleRemoval(byKarpenter bool) func([]report.Finding) []report.Finding {
 		}
 		return findings
 	}
-}
-
-// eventStatus is the reason of Karpenter's latest event about an object that says why it is not disrupted.
-func eventStatus(s *snapshot.Snapshot, kind, name string) string {
-	var last *corev1.Event
-	for _, e := range s.EventsFor("DisruptionBlocked", "Unconsolidatable") {
-		aboutObject := e.InvolvedObject.Kind == kind && e.InvolvedObject.Name == name
-		if aboutObject && (last == nil || facts.LastSeen(*e).After(facts.LastSeen(*last))) {
-			last = e
-		}
-	}
-	if last == nil {
-		return ""
-	}
-	text := last.Reason + ": " + last.Message
-	if age := s.Manifest().CapturedAt.Sub(facts.LastSeen(*last)); age >= time.Minute { // its cause may have ended since
-		text = check.Lasted(age) + " ago, " + text
-	}
-	return check.Cut(text, 2*check.LongestHeadline-26)
 }

@@ -184,6 +184,8 @@ type Finding struct {
 	Figures  []Figure `json:"figures,omitempty"`
 	// Course is when it happened, where more than one moment is known.
 	Course *Course `json:"course,omitempty"`
+	// Passing marks a state that ends by itself and is within its usual time, such as a launch. It ranks behind every lasting cause.
+	Passing bool `json:"passing,omitempty"`
 	// Past puts it behind others of its severity: it is long over.
 	Past bool `json:"-"`
 

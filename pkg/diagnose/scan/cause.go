@@ -9,6 +9,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -33,9 +34,6 @@ type Judged struct {
 	// Pool is the node's NodePool or node group, from its labels.
 	Pool string
 }
-
-// maxUnreadyTime is how long a pod may be unready before it gets a row without a known cause: the default progressDeadlineSeconds.
-const maxUnreadyTime = 10 * time.Minute
 
 // row is a row that is being built, with its finding.
 type row struct {
@@ -80,7 +78,7 @@ func (j *Judged) causes(at time.Time) []*row {
 		return out
 	}
 	f := findings[lead]
-	if f.Code != report.CrashLoopBackOff && (j.Since.IsZero() || at.Sub(j.Since) < maxUnreadyTime) {
+	if f.Code != report.CrashLoopBackOff && (j.Since.IsZero() || at.Sub(j.Since) < passing.Rollout) {
 		return nil // it may only be starting
 	}
 	f.ShortFix = cmp.Or(shortFix(f), "check the container's log")

@@ -77,6 +77,9 @@ func (t *trial) explainNeed(r *resident, at *rung) *Need {
 		if h.leaving || h.gone || h.node.MarkedForDeletion() {
 			continue
 		}
+		if t.looksPast(h, r) {
+			continue
+		}
 		c := t.constraintOf(h, r, at, rules)
 		i := slices.IndexFunc(need.All, func(o Constraint) bool { return o.Kind == c.Kind && o.Key == c.Key && o.Preferred == c.Preferred })
 		if i < 0 {

@@ -6,6 +6,7 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 )
@@ -37,8 +38,24 @@ type Known struct {
 	// Groups are the node groups of Cluster Autoscaler that a settlement scales down.
 	Groups []NodeGroup
 
+	Passing Passing
+
 	// Not known, or not all of them.
 	NodesUnknown, NodeClaimsUnknown, PodsUnknown, PoolsUnknown, PDBsUnknown bool
+}
+
+// Passing are states that end by themselves within minutes. The simulation of Karpenter looks past them, so that its result does not
+// depend on the moment.
+type Passing struct {
+	// Nodes are launching. They take pending pods, and are no target for consolidation, which would otherwise fail on them.
+	Nodes map[string]bool
+	// PDBs allow an eviction again once their pods are replaced.
+	PDBs map[types.NamespacedName]bool
+}
+
+// ends reports whether a blocker is passing.
+func (p Passing) ends(b disruption.Blocker) bool {
+	return b.Check == disruption.CheckPDB && p.PDBs[b.PDBs[0]]
 }
 
 // BudgetTime is the moment at which the budgets of a NodePool are evaluated.

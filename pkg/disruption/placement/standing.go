@@ -52,7 +52,7 @@ func (s *simulator) standingOf(h *host) *standing {
 		out.order = -float64(h.capacity.at(s.cpu)) / 1000 * coreHour / out.cost
 	}
 	if !h.heldKnown {
-		h.held, h.heldKnown = s.cluster.Blockers(&node, s.known.Now), true
+		h.held, h.heldKnown = slices.DeleteFunc(s.cluster.Blockers(&node, s.known.Now), s.known.Passing.ends), true
 	}
 	out.blockers = slices.Clip(h.held)
 	if h.pool != nil && node.Managed() {

@@ -213,11 +213,16 @@ func (t *trial) firstHost(r *resident, at *rung, rules []rule) *host {
 		}
 	}
 	for _, h := range t.starting {
-		if t.effort--; !h.leaving && t.rejects(h, r, at, rules).kind == "" {
+		if t.effort--; !h.leaving && !t.looksPast(h, r) && t.rejects(h, r, at, rules).kind == "" {
 			return h
 		}
 	}
 	return nil
+}
+
+// looksPast reports whether a host is launching, and so no target for a pod that consolidation would move.
+func (t *trial) looksPast(h *host, r *resident) bool {
+	return !h.initialized && !r.waits && t.known.Passing.Nodes[h.node.Name()]
 }
 
 // rejection is the first check that a host fails; zero where it takes the pod.

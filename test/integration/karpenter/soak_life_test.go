@@ -85,6 +85,8 @@ func (l *life) begin(ctx context.Context, t *testing.T) {
 	l.awaitPods(ctx, t, 19)
 	for _, pool := range []string{pdbPool, frozenPool, pinnedPool} {
 		l.scale(ctx, t, pool+"-batch", 0)
+		// Its later pods fit only on new nodes, so that they never make a node with a fault needed.
+		l.edit(ctx, t, deployments, pool+"-batch", `{"spec":{"template":`+podTemplate(pool+"-batch", pool, image, "3500m", "", "")+`}}`)
 	}
 	for _, pool := range []string{healthyPool, pdbPool, pinnedPool} {
 		l.patch(ctx, t, nodePools, pool, `{"spec":{"disruption":{"budgets":[{"nodes":"10%"}]}}}`)
@@ -136,8 +138,8 @@ func (l *life) step(ctx context.Context, t *testing.T) string {
 	case 1:
 		// The cluster has no metrics, so the HPA follows its bounds.
 		l.edit(ctx, t, autoscalers, "api", `{"spec":{"minReplicas":8,"maxReplicas":9}}`)
-		l.scale(ctx, t, pdbPool+"-batch", 3)
-		l.scale(ctx, t, pinnedPool+"-batch", 3)
+		l.scale(ctx, t, pdbPool+"-batch", 1)
+		l.scale(ctx, t, pinnedPool+"-batch", 1)
 		return "scale-up"
 	case 2, 7:
 		for _, name := range []string{"web", frozenPool + "-batch"} {

@@ -46,14 +46,14 @@ func position(code report.Code) int {
 	return code.Position()
 }
 
-// relevanceRank puts past problems behind current ones, and background information last.
+// relevanceRank puts past problems and passing states behind current ones, and background information last.
 func relevanceRank(f report.Finding) int {
 	switch aside := f.Code.Has(report.Aside); {
 	case aside && f.Code.Group() == report.GroupEvidence:
 		return 3
 	case aside:
 		return 2
-	case f.Past:
+	case f.Past, f.Passing:
 		return 1
 	}
 	return 0

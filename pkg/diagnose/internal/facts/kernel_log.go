@@ -73,6 +73,16 @@ func logLimitations(log kernlog.Log) []string {
 	return doubts
 }
 
+// KilledSinceStatus reports whether the kernel has killed the whole of a container that the status, which is older, shows as running.
+func (c *Pod) KilledSinceStatus(k Container) bool {
+	if !k.Running() || k.Status.ContainerID == "" {
+		return false
+	}
+	log, err := c.KernelLog()
+	id := cgroup.ContainerID(k.Status.ContainerID)
+	return err == nil && slices.ContainsFunc(log.Kills, func(kill kernlog.Kill) bool { return strings.Contains(kill.GroupKill, id) })
+}
+
 // UserKill is a kill by a userspace OOM killer, with the log that recorded it.
 type UserKill struct {
 	kernlog.UserKill

@@ -82,7 +82,7 @@ func folded(owner report.Subject, listed, rest []report.Finding) report.Finding 
 		f.Summary = fmt.Sprintf("There are %s of this kind (%s) on %s.", check.Plural(len(rest), "more finding"), entry.Title, Some(names))
 		f.Headline = check.Plural(len(rest), "more finding") + " like that of " + listed[0].Subject.Name
 	}
-	f.Because = OfSome(rest)
+	f.Because, f.Passing = OfSome(rest), !slices.ContainsFunc(rest, func(other report.Finding) bool { return !other.Passing })
 	if _, causes := distinctFirst(rest); causes == 1 {
 		f.Reason, f.Key, f.ShortFix = rest[0].Reason, rest[0].Key, rest[0].ShortFix
 	}

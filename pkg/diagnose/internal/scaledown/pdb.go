@@ -13,6 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -52,6 +53,10 @@ func (n *Node) Blocks(pdb *policyv1.PodDisruptionBudget, pods []string, besides 
 		if slices.Contains(pods, PodName(pod)) {
 			held = append(held, pod)
 		}
+	}
+	if n.in.Recovering(pdb) {
+		passing.Wait(&f, "Wait: its pods are being replaced, and it allows an eviction once the new ones are Ready.")
+		return f
 	}
 	// Cluster Autoscaler reads only disruptionsAllowed, also for a pod that is not ready.
 	f.Remedies = Remedies(Fixes(n.in).PDBFixes(pdb, held, n.Considered() == nil || n.State.Node.Spec.Unschedulable)...)

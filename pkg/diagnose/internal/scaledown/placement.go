@@ -64,6 +64,7 @@ func (c *Cluster) PlacementInputs() placement.Known {
 	}
 	known := placement.Known{Now: c.At, NodesUnknown: c.NodesErr != nil, NodeClaimsUnknown: c.ClaimsErr != nil, PodsUnknown: c.PodsErr != nil, PoolsUnknown: c.PoolsErr != nil}
 	c.readSettings(&known)
+	known.Passing = c.passingStates()
 	known.Sizes, known.Available, known.PDBsUnknown = c.Metrics.Sizes, c.Metrics.Available, c.PDBsErr != nil
 	for i := range c.Pods {
 		if c.Pods[i].Spec.NodeName == "" {

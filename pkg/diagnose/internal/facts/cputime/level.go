@@ -57,7 +57,7 @@ func (l *Level) Limited() bool { return (l.MaxErr == nil || l.Assumed) && !l.Max
 // Measure is the level's sample, or its totals if there is no sample or the sample fell between two bursts.
 // It has no counters if the two readings contradict each other.
 func (l *Level) Measure() Measurement {
-	if errors.Is(l.RateErr, ErrNoSample) || l.missedBursts() {
+	if errors.Is(l.RateErr, ErrNoSample) || l.Recurrence() == Recurs {
 		return l.Totals()
 	}
 	if l.RateErr != nil {
@@ -79,36 +79,6 @@ func (l *Level) Totals() Measurement {
 
 func (l *Level) measurement(w Window, t cgroup.Throttle) Measurement {
 	return Measurement{Throttle: t, Max: l.Max, Window: w, Ceiling: report.Likely, Level: l, Evidence: func() []report.Evidence { return l.evidence(t, w == Sample) }}
-}
-
-// missedBursts reports that the sample has too few periods to clear a container whose totals show recurring throttling.
-func (l *Level) missedBursts() bool {
-	if l.Kind != cgroup.Container || !l.Limited() || l.RateErr != nil || l.Rate.Periods >= cgroup.LeastPeriods {
-		return false
-	}
-	life := l.Lifetime
-	beyondStartup := float64(life.Throttled)*float64(l.Max.Period) >= float64(BeyondStartup.Microseconds())
-	// A throttled period spends about one quota. With less usage than that, the periods were counted before the limit was raised.
-	sameQuota := float64(life.UsageUsec) >= 0.8*float64(life.Throttled)*float64(l.Max.Quota)
-	return Significant(life) && (beyondStartup || l.recurs()) && sameQuota && !l.noRecentWait() && !resizedSince(l.node, cgroup.ParsePath(l.Group.Path).PodUID, time.Time{})
-}
-
-// recurs reports that a container's throttling continued after its start. PSI forgets a wait within minutes, so after a throttled
-// start alone, its recent average is less than half of the lifetime's.
-func (l *Level) recurs() bool {
-	const leastPeriods, leastShare = 30, 0.6
-	life := l.Lifetime
-	p, err := l.Group.Pressure("cpu")
-	if err != nil || p.Some == nil || life.Throttled < leastPeriods || life.ThrottledUsec < p.Some.Total/2 {
-		return false // the waits have another cause
-	}
-	age := l.uptime()
-	throttled := float64(life.Throttled) * float64(l.Max.Period) / float64(max(age.Microseconds(), 1))
-	lifetime := 100 * float64(p.Some.Total) / float64(max(age.Microseconds(), 1))
-	recent := func(average float64, window time.Duration) bool {
-		return age >= 2*window && average > 0 && average >= leastShare*lifetime
-	}
-	return throttled <= 0.5 && (recent(p.Some.Avg60, time.Minute) || recent(p.Some.Avg300, 5*time.Minute))
 }
 
 // uptime is how long the level's container has run, 0 if unknown.
@@ -227,7 +197,7 @@ func noteRateGap(n *facts.Node, l *Level) {
 	switch {
 	case l.RateErr != nil:
 		n.Gaps.AddText(file, l.RateErr.Error(), "how often "+l.Label()+" was throttled between the samples", "two new samples")
-	case l.Limited() && TooFew(l.Rate), l.missedBursts():
+	case l.Limited() && TooFew(l.Rate), l.Rate.Periods < cgroup.LeastPeriods && l.Recurrence() == Recurs:
 		n.Gaps.AddText(file, fmt.Sprintf("%s in the sample, too few to judge", check.Plural(l.Rate.Periods, "period")),
 			"whether "+l.Label()+" is throttled", "a longer sample")
 	}

@@ -14,7 +14,9 @@ import (
 
 // passed reports whether the check of a group ran and found no current problem.
 func passed(findings []report.Finding, group report.Group) bool {
-	return slices.ContainsFunc(findings, func(f report.Finding) bool { return f.Code.Has(report.AllClear) && f.Code.Group() == group })
+	return slices.ContainsFunc(findings, func(f report.Finding) bool {
+		return f.Code.Has(report.AllClear) && f.Code.Group() == group && f.Role != report.RoleUnknown
+	})
 }
 
 // Healthy reports whether a pod gets the all-clear: it is Ready or about to be, both its memory and its CPU time were

@@ -75,7 +75,7 @@ func (c *Pod) startThrottled(k Container) (time.Duration, bool) {
 		return 0, false
 	}
 	state, _ := c.notThrottled(k)
-	return age, state == facts.Yes
+	return age, state == facts.Yes && own.Recurrence() == cputime.Over
 }
 
 // runningInitThrottled reports an init container that is running now.

@@ -3,8 +3,10 @@ package cpu
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/exits"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/cpulimit"
@@ -44,7 +46,22 @@ func (c *Pod) throttled() []Measurement {
 func (c *Pod) killedWhileThrottled(m Measurement) bool {
 	k := m.Container.Container
 	p, failed := exits.ProbeFailed(c.Pod, k, k.End())
-	return failed && p.MayLackCPU() && m.Reason() == check.ReasonSustainedThrottling
+	if m.Reason() != check.ReasonSustainedThrottling {
+		return false
+	}
+	return (failed && p.MayLackCPU()) || c.gaveUp(k)
+}
+
+// gaveUp reports whether a container exited with an error after a run that it spent on a CPU or waiting for one, as a program does
+// whose own timeout expires. A run of a few seconds is rather a failed start.
+func (c *Pod) gaveUp(k facts.Container) bool {
+	const leastRun = 10 * time.Second
+	end := k.End()
+	if end.Reason != "Error" || end.ExitCode == exits.SIGKILL || end.FinishedAt.Sub(end.StartedAt.Time) < leastRun {
+		return false
+	}
+	_, busy := cputime.BusyOf(c.Pod, k)
+	return busy
 }
 
 // addCgroupDetails adds what only the files of a running container show.

@@ -4,19 +4,16 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
-
-// latePod is after how long a pod whose grace period is over should be gone.
-const latePod = 5 * time.Minute
 
 // karpenterFinalizer is on nodes of Karpenter's: it ends the instance before it takes it off.
 const karpenterFinalizer = "karpenter.sh/termination"
@@ -66,7 +63,7 @@ func (n *Node) PodsNotGone() []report.Finding {
 	}
 	var late []*corev1.Pod
 	for _, p := range n.State.Pods {
-		if p.DeletionTimestamp != nil && n.At.Sub(p.DeletionTimestamp.Time) > latePod {
+		if p.DeletionTimestamp != nil && n.At.Sub(p.DeletionTimestamp.Time) > passing.PodStop {
 			late = append(late, p)
 		}
 	}

@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
@@ -44,7 +44,7 @@ func (p *Pool) UsedUp(states []ReasonState) []report.Finding {
 		f.State = p.keeps(group)
 		f.Key = reasonsKey(group)
 		if p.goingOn(first.Usage.Consumers) {
-			f.Severity = report.Info
+			passing.Mark(&f)
 		}
 		budget := "the disruption budget"
 		if len(group) < len(states) {
@@ -58,19 +58,12 @@ func (p *Pool) UsedUp(states []ReasonState) []report.Finding {
 	return out
 }
 
-// normalDrain is how long a node may take to go without anybody's asking why, normalRestart how long it may take to be emptied and to come
-// back from a restart: Karpenter replaces it if it is not there 20 min after that began.
-const (
-	normalDrain   = 10 * time.Minute
-	normalRestart = normalDrain + 20*time.Minute
-)
-
 // goingOn: the nodes that count against a budget were chosen a moment ago.
 func (p *Pool) goingOn(consumers []disruption.Consumer) bool {
 	return !slices.ContainsFunc(consumers, func(c disruption.Consumer) bool {
 		claim := c.Node.NodeClaim
 		if slices.Contains(c.Why, disruption.Reboot) {
-			return p.At.Sub(claim.Condition(karpenter.ConditionRebooting).LastTransitionTime.Time) > normalRestart
+			return p.At.Sub(claim.Condition(karpenter.ConditionRebooting).LastTransitionTime.Time) > passing.Reboot
 		}
 		if slices.Contains(c.Why, disruption.NotReady) || claim == nil {
 			return true
@@ -79,7 +72,7 @@ func (p *Pool) goingOn(consumers []disruption.Consumer) bool {
 		if chosen := claim.Condition(karpenter.ConditionDisruptionReason); since == nil && chosen != nil {
 			since = &chosen.LastTransitionTime
 		}
-		return since == nil || p.At.Sub(since.Time) > normalDrain
+		return since == nil || p.At.Sub(since.Time) > passing.Drain
 	})
 }
 

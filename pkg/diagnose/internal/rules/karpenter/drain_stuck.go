@@ -4,13 +4,13 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
@@ -18,11 +18,6 @@ import (
 )
 
 func init() { nodeRule(drainStuck, report.DrainStuck) }
-
-// passingHold is how long a PodDisruptionBudget that will allow evictions again
-// may hold a drain before that counts as stuck: the successors of the pods that
-// went have to become ready.
-const passingHold = 5 * time.Minute
 
 // drainStuck: a node is deleted and pods that may not be evicted hold it, until
 // its termination grace period ends or, without one, for ever (Karpenter 1.14,
@@ -46,7 +41,7 @@ func drainStuck(n *nodeCase) []report.Finding {
 	var pdbs []types.NamespacedName
 	for _, w := range drain.Waiting {
 		for _, b := range w.Holds {
-			if !w.Turn || n.passes(b) && age < passingHold || n.evictable(w.Pod, b) {
+			if !w.Turn || n.passes(b) && age < passing.PodStart || n.evictable(w.Pod, b) {
 				continue
 			}
 			// From then on nothing holds it.

@@ -27,7 +27,7 @@ func (p *Pool) ofNodes(others func(*scaledown.Node) []report.Finding, nodes *sca
 		}
 		n := p.nodeOf(node)
 		n.missing()
-		ofNode := append(check.Apply(rules, n), others(n.Node)...)
+		ofNode := append(n.markPassing(check.Apply(rules, n)), others(n.Node)...)
 		verdicts = append(verdicts, n.conclusion()...)
 		n.count(nodes, ofNode)
 		for _, f := range ofNode {

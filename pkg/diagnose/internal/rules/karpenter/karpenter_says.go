@@ -9,6 +9,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
@@ -37,7 +38,10 @@ func (n *nodeCase) byEvents() (report.Finding, bool) {
 	}
 	m, known := blockedMessages.Match(event.Message)
 	code, age := report.Code(m.Values["code"]), n.At.Sub(facts.LastSeen(event))
-	if nominationExpired := code == report.NodeNominated && age > longPending; !known || nominationExpired {
+	if nominationExpired := code == report.NodeNominated && age > passing.Nomination; !known || nominationExpired {
+		return report.Finding{}, false
+	}
+	if code == report.NodeClaimNotInitialized && n.State.Initialized() {
 		return report.Finding{}, false
 	}
 	f := report.NewFinding(code, report.Likely, n.Subject(),
@@ -51,6 +55,12 @@ func (n *nodeCase) byEvents() (report.Finding, bool) {
 		f.Remedies[0].Summary = "Fix or delete that pod. This Karpenter version removes no node while any pod is unschedulable."
 	}
 	return f, true
+}
+
+// ReportedCode is the code of the blocker that an event of Karpenter's names.
+func ReportedCode(message string) (code report.Code, known bool) {
+	m, known := blockedMessages.Match(message)
+	return report.Code(m.Values["code"]), known
 }
 
 // pendingIn is a pod without a node that a message names.

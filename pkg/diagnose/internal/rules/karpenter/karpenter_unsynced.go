@@ -2,12 +2,12 @@ package karpenter
 
 import (
 	"fmt"
-	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/price"
@@ -18,10 +18,6 @@ func init() {
 	nodeRule(nodeUnsynced, report.KarpenterUnsynced)
 	poolRule(poolUnsynced, report.KarpenterUnsynced)
 }
-
-// launching is how long a NodeClaim may be without an instance as a matter of
-// course.
-const launching = time.Minute
 
 // karpenterUnsynced: while a NodeClaim has no instance Karpenter takes its view
 // of the cluster for incomplete and disrupts nothing at all, in no pool
@@ -66,7 +62,7 @@ func karpenterUnsynced(c *Cluster) []report.Finding {
 // hangingClaims have been without an instance for longer than a launch takes.
 func (c *Cluster) hangingClaims() (hanging []*karpenter.NodeClaim) {
 	for _, claim := range c.Unlaunched {
-		if !claim.CreationTimestamp.IsZero() && c.At.Sub(claim.CreationTimestamp.Time) >= launching {
+		if !claim.CreationTimestamp.IsZero() && c.At.Sub(claim.CreationTimestamp.Time) >= passing.Launch {
 			hanging = append(hanging, claim)
 		}
 	}

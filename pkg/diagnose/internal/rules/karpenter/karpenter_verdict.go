@@ -47,6 +47,9 @@ func (n *nodeCase) statement() *statement {
 	if !ok || s.pod != "" && n.PodsErr == nil && n.podCalled(s.pod) == nil {
 		return nil
 	}
+	if n.blamesLaunch(s.Message) {
+		return nil
+	}
 	return s
 }
 

@@ -33,7 +33,7 @@ type nodeCase struct {
 func (c *Cluster) Find(n *scaledown.Node) []report.Finding {
 	k := c.nodeOf(n.State)
 	k.missing()
-	return check.Apply(nodeRules, k)
+	return k.markPassing(check.Apply(nodeRules, k))
 }
 
 // Conclude adds the verdict to what all rules found of a node that is Karpenter's, or looks like it.

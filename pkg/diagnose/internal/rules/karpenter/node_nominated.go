@@ -12,6 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
@@ -70,7 +71,7 @@ func nodeNominated(n *nodeCase) []report.Finding {
 	}
 	for pod := range pods {
 		f.Headline = "the node is nominated for pending pod " + pod.String()
-		if waits := n.pendingFor(pod); waits > longPending {
+		if waits := n.pendingFor(pod); waits > passing.Nomination {
 			f.Severity = report.Warning
 			f.Reason, f.Key, f.ShortFix = "PodStaysPending", pod.String(), "fix the pending pod"
 			f.Headline = "pending pod " + pod.String() + " has kept the node nominated for " + scaledown.Span(waits)
@@ -115,9 +116,6 @@ func (n *nodeCase) keepsBeingNominated(e corev1.Event) []report.Finding {
 		Steps: change.Inspect("", "get", "pods", "-A", "--field-selector", "status.phase=Pending")}}
 	return []report.Finding{f}
 }
-
-// longPending is after how long a pod that has a place should have started there.
-const longPending = 3 * time.Minute
 
 // pendingFor is how long a pod waits for a node; 0 where it has one, or is not known.
 func (c *Cluster) pendingFor(name types.NamespacedName) time.Duration {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -20,7 +21,7 @@ func waitsForNode(c *facts.Pod) []Wait {
 		if cond.Type != corev1.PodScheduled || cond.Status == corev1.ConditionTrue {
 			continue
 		}
-		w := Wait{Code: report.PodUnschedulable, since: cond.LastTransitionTime.Time, usual: usualForNode,
+		w := Wait{Code: report.PodUnschedulable, since: cond.LastTransitionTime.Time, usual: passing.Scheduling,
 			because: []report.Evidence{c.PodField("status.conditions[PodScheduled]", cond.Reason, cond.Message)}}
 		if w.since.IsZero() {
 			w.since = c.Object.CreationTimestamp.Time
@@ -39,7 +40,7 @@ func waitsForNode(c *facts.Pod) []Wait {
 		w.says = strings.TrimSuffix(first, ".")
 		w.message = withTaints(c, w.says)
 		if says, comes := lastAutoscalerEvent(c); comes && !lacksClaim(w.message) && !launchedInOtherZone(c, says) {
-			w.usual = usualForNewNode
+			w.usual = passing.NewNode
 			if says != nil {
 				w.because = append(w.because, facts.EventEvidence(*says, "a new node was expected"))
 				w.comes = check.Clip(says.Message)
@@ -69,7 +70,7 @@ func waitByEvents(c *facts.Pod) []Wait {
 	last := events[len(events)-1]
 	first, _, _ := strings.Cut(last.Message, ". ")
 	says := strings.TrimSuffix(first, ".")
-	return []Wait{{Code: report.PodUnschedulable, since: c.Object.CreationTimestamp.Time, usual: usualForNode, message: withTaints(c, says), says: says,
+	return []Wait{{Code: report.PodUnschedulable, since: c.Object.CreationTimestamp.Time, usual: passing.Scheduling, message: withTaints(c, says), says: says,
 		because: []report.Evidence{facts.EventEvidence(last, "the scheduler's last word")}}}
 }
 

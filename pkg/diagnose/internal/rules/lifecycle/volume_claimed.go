@@ -13,6 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -93,7 +94,7 @@ const fsGroupInProgress = "VolumePermissionChangeInProgress"
 // applyingFSGroup explains a volume with so many files that applying fsGroup exceeds the mount timeout.
 func applyingFSGroup(c *facts.Pod, _ string) (detail, bool) {
 	events := c.PodEvents(fsGroupInProgress)
-	if len(events) == 0 || c.At.Sub(facts.LastSeen(events[len(events)-1])) > usualForWork {
+	if len(events) == 0 || c.At.Sub(facts.LastSeen(events[len(events)-1])) > passing.Rollout {
 		return detail{}, false
 	}
 	return detail{reason: fsGroupInProgress, shortFix: "set fsGroupChangePolicy", headline: "the kubelet still changes the owner of all files on its volume",

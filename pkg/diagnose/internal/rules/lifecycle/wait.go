@@ -15,6 +15,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -40,23 +41,6 @@ type Wait struct {
 	since time.Time
 	usual time.Duration
 }
-
-// How long a healthy pod may wait in each phase. A longer wait is a warning.
-const (
-	// The kubelet retries a pull after 10, 20 and 40 s, and a missing ConfigMap at each sync, so an object applied just after the pod is found
-	// by then.
-	usualForContainer = time.Minute
-	// The kubelet's mount attempt times out after 2m3s and is retried.
-	usualForPreparing = 3 * time.Minute
-	// Terminating pods free resources within their grace period, and an autoscaler emits an event by then.
-	usualForNode = 2 * time.Minute
-	// Cluster Autoscaler and Karpenter both give up a node that has not come by then.
-	usualForNewNode = 15 * time.Minute
-	// Most machines have joined by then; Windows and those with accelerators take longer.
-	usualForJoining = 5 * time.Minute
-	// Pulling a large image, or a migration in an init container, can take this long.
-	usualForWork = 10 * time.Minute
-)
 
 // Unusual reports whether the wait is a problem: it is longer than that of a healthy pod, or its cause is permanent.
 // A wait whose start is unknown is not too long. Without a clock, every reported failure counts.
@@ -130,7 +114,7 @@ func codeOf(reason string) report.Code {
 
 func waitOfContainer(c *facts.Pod, k facts.Container, code report.Code) Wait {
 	w := k.Status.State.Waiting
-	out := Wait{Code: code, Container: k.Name, reason: w.Reason, message: w.Message, since: beganToStart(c, k), usual: usualForContainer,
+	out := Wait{Code: code, Container: k.Name, reason: w.Reason, message: w.Message, since: beganToStart(c, k), usual: passing.ContainerCreation,
 		because: []report.Evidence{c.PodField(k.Field("status")+".state.waiting", w.Reason, w.Message)}}
 	if s := c.Object.Status; w.Reason == "Blocked" && s.Message != "" { // by checks of older kubelets that leave a pod Pending
 		out.reason, out.message, out.usual = s.Reason, s.Message, 0
@@ -207,7 +191,7 @@ func waitsForVolumesOrSandbox(c *facts.Pod) []Wait {
 			since = end.FinishedAt.Time
 		}
 	}
-	w := Wait{since: since, usual: usualForPreparing}
+	w := Wait{since: since, usual: passing.PodSetup}
 	events := slices.DeleteFunc(c.PodEvents(setupFailureReasons...), func(e corev1.Event) bool { return facts.LastSeen(e).Before(since) })
 	if len(events) == 0 {
 		if !lost {
@@ -265,7 +249,7 @@ func (w Wait) Finding(c *facts.Pod, code report.Code) report.Finding {
 func (w Wait) nodeOnItsWay(c *facts.Pod, code report.Code) report.Finding {
 	d := detail{reason: "WaitingForNewNode", shortFix: "wait for the new node", headline: "a node is on its way for it, as is usual",
 		figures: []report.Figure{{Name: "node", Text: check.Cut(w.comes, maxReasonLength/2)}}}
-	if waited := c.At.Sub(w.since); waited > usualForJoining {
+	if waited := c.At.Sub(w.since); waited > passing.Join {
 		d.headline = "a new node is launching for it, and is taking unusually long: " + check.Lasted(waited)
 		if m := newNodeClaim().FindStringSubmatch(w.comes); m != nil {
 			d.remedy = inspectNodeClaim(m[1])

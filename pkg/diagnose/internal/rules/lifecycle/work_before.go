@@ -17,6 +17,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -31,7 +32,7 @@ func waitsForInit(c *facts.Pod) []Wait {
 			continue
 		}
 		since := k.Status.State.Running.StartedAt.Time
-		w := Wait{Code: report.InitContainerRuns, Container: k.Name, cause: "InitContainerRunning", message: "the pod waits for it: it still runs", since: since, usual: usualForWork,
+		w := Wait{Code: report.InitContainerRuns, Container: k.Name, cause: "InitContainerRunning", message: "the pod waits for it: it still runs", since: since, usual: passing.Rollout,
 			because: []report.Evidence{c.PodField(k.Field("status")+".state.running.startedAt", check.UTC(since), "the containers after it start when it completes")}}
 		if what, host := polledTarget(&k.Container); what != "" {
 			w.message = "it waits for " + what
@@ -140,7 +141,7 @@ func waitsForPull(c *facts.Pod) []Wait {
 	if i < 0 {
 		return nil
 	}
-	return []Wait{{Code: report.ImageNotPulled, Container: c.Containers()[i].Name, reason: pulling, cause: pulling, message: "its image is still being pulled", since: facts.LastSeen(last), usual: usualForWork,
+	return []Wait{{Code: report.ImageNotPulled, Container: c.Containers()[i].Name, reason: pulling, cause: pulling, message: "its image is still being pulled", since: facts.LastSeen(last), usual: passing.Rollout,
 		because: []report.Evidence{facts.EventEvidence(last, "the kubelet's last word about it")}}}
 }
 
@@ -183,7 +184,7 @@ func waitsWithoutEvent(c *facts.Pod) []Wait {
 	noKubeletStatus := len(c.Object.Status.ContainerStatuses) == 0 && c.Object.Status.StartTime == nil
 	unseen := c.Object.Spec.NodeName != "" && c.Object.Status.Phase == corev1.PodPending && noKubeletStatus
 	starting := (unseen || slices.ContainsFunc(all, creating)) && !slices.ContainsFunc(all, facts.Container.Running)
-	if c.Object.DeletionTimestamp != nil || !starting || c.At.Sub(since) < usualForPreparing {
+	if c.Object.DeletionTimestamp != nil || !starting || c.At.Sub(since) < passing.PodSetup {
 		return nil
 	}
 	if _, err := c.Snap.Events(); err != nil {
@@ -196,7 +197,7 @@ func waitsWithoutEvent(c *facts.Pod) []Wait {
 	if last, ok := lastWarning(c); ok { // of a reason that is not known here
 		message = last.Reason + ": " + last.Message
 	} else if d, ok := volumeCauseWithoutEvents(c); ok {
-		return []Wait{{Code: report.VolumeNotMounted, cause: d.reason, message: d.headline, found: &d, since: since, usual: usualForPreparing, remedy: d.remedy,
+		return []Wait{{Code: report.VolumeNotMounted, cause: d.reason, message: d.headline, found: &d, since: since, usual: passing.PodSetup, remedy: d.remedy,
 			because: []report.Evidence{c.PodField("status.phase", string(corev1.PodPending), "its containers are still being created")}}}
 	}
 	return []Wait{{cause: "ContainerCreating", message: message, since: since,
@@ -226,7 +227,7 @@ func noScheduler(c *facts.Pod) []Wait {
 	if c.Object.Status.Phase != corev1.PodPending || since.IsZero() || len(c.Object.Spec.SchedulingGates) > 0 {
 		return nil
 	}
-	return []Wait{{Code: report.PodUnschedulable, cause: notScheduled, message: "no scheduler has looked at it", since: since, usual: usualForNode,
+	return []Wait{{Code: report.PodUnschedulable, cause: notScheduled, message: "no scheduler has looked at it", since: since, usual: passing.Scheduling,
 		because: []report.Evidence{c.PodField("status.conditions[PodScheduled]", "", "each scheduler writes there why it finds no node")}}}
 }
 

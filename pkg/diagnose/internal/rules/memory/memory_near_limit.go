@@ -22,7 +22,7 @@ func memoryNearLimit(c *facts.Pod) []report.Finding {
 	covered := map[string]bool{} // containers whose limit another finding is about
 	for _, k := range c.Containers() {
 		if m, ok := withoutCgroupLimit(c, k); ok {
-			if f, near := nearLimitWithCause(c, m, k.Name, "container "+k.Name); near {
+			if f, near := nearLimitWithCause(c, m, k.Name, "container "+k.Name); near && !c.KilledSinceStatus(k) {
 				covered[k.Name], out = true, append(out, f)
 			}
 		}

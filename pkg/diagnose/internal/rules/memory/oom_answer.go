@@ -87,7 +87,7 @@ func killedAt(c *facts.Pod, v oomVerdict, limit string) string {
 		return text
 	case end != nil && end.ExitCode != exits.SIGKILL && !k.Running():
 		return "lost a process at " + limit
-	case firstRun && c.GroupsErr != nil:
+	case firstRun && c.GroupsErr != nil && !c.KilledSinceStatus(k):
 		return "still running, but lost a process at " + limit
 	case v.limit == limitContainer && inferred:
 		return "most likely hit " + limit

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -14,6 +15,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/drain"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -132,7 +134,21 @@ func nodeCordoned(n *Node) []report.Finding {
 		f.Figures = append(f.Figures, report.Figure{Name: "drain", Text: stops})
 		f.Remedies = append(f.Remedies, nodefix.Drain(n.Node, "To empty the node, drain it with the flags that its pods need.", ""))
 	}
+	if !n.NoClock && passing.Within(passing.Drain, n.cordonedAt(), n.At) {
+		passing.Mark(&f)
+		f.Remedies = slices.Insert(f.Remedies, 0, report.Remedy{Summary: fmt.Sprintf("Wait if a drain is in progress: the node was cordoned %s ago.", check.Lasted(max(0, n.At.Sub(n.cordonedAt()))))})
+	}
 	return []report.Finding{f}
+}
+
+// cordonedAt is when the node lifecycle controller tainted the node for its cordon. It is zero if that is not recorded.
+func (n *Node) cordonedAt() time.Time {
+	for _, t := range n.Object.Spec.Taints {
+		if t.Key == corev1.TaintNodeUnschedulable && t.TimeAdded != nil {
+			return t.TimeAdded.Time
+		}
+	}
+	return time.Time{}
 }
 
 // onlyControlPlane reports whether the node is a whole cluster, so that its pods have nowhere to go. One worker alone

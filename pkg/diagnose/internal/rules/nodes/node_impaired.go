@@ -15,6 +15,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -54,7 +55,7 @@ func nodeImpaired(n *Node) []report.Finding {
 	}
 	for _, cond := range n.Object.Status.Conditions {
 		fault, ok := problemConditions[cond.Type]
-		if !ok || cond.Status != corev1.ConditionTrue || n.At.Sub(cond.LastTransitionTime.Time) < startupGracePeriod {
+		if !ok || cond.Status != corev1.ConditionTrue || n.At.Sub(cond.LastTransitionTime.Time) < passing.NodeStart {
 			continue
 		}
 		e := n.APIEvidence(fmt.Sprintf("status.conditions[%s]", cond.Type), string(cond.Status), cond.Message)
@@ -66,7 +67,7 @@ func nodeImpaired(n *Node) []report.Finding {
 		add(report.Reason(cond.Type), fault.headline, r, []report.Figure{report.FigureMessage.Row(check.Clip(strings.TrimSpace(cond.Reason + ": " + cond.Message)))}, e)
 	}
 	for _, t := range n.Object.Spec.Taints {
-		if t.Key == uninitialized && n.At.Sub(n.Object.CreationTimestamp.Time) > startupGracePeriod {
+		if t.Key == uninitialized && n.At.Sub(n.Object.CreationTimestamp.Time) > passing.NodeStart {
 			add("NodeUninitialized", "the cloud controller has not initialized it, so it accepts no pods",
 				report.Remedy{Summary: "Check whether the cloud controller manager runs, and what it logs: it removes the taint. If there is none, remove --cloud-provider=external from the kubelet's arguments.",
 					Steps: change.Inspect("kube-system", "get", "pods")}, nil, n.APIEvidence("spec.taints", t.Key, string(t.Effect)))

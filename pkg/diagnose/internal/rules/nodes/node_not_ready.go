@@ -16,6 +16,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
@@ -35,9 +36,6 @@ var (
 
 // repairedAfter is how long a node is not ready before Karpenter would repair it, if it does.
 const repairedAfter = 30 * time.Minute
-
-// startupGracePeriod is how long a new node may take until it is ready.
-const startupGracePeriod = 5 * time.Minute
 
 // nodeNotReady explains a NotReady node that no other rule does: from the kubelet log if it failed to start, or else from the Ready
 // condition.
@@ -66,7 +64,7 @@ func nodeNotReady(n *Node) []report.Finding {
 	}
 	f := n.notReady(cond, log)
 	if n.stillStarting(cond, &f) {
-		f.Severity = report.Info
+		passing.Mark(&f)
 	}
 	return []report.Finding{f}
 }
@@ -98,7 +96,7 @@ func (n *Node) stillStarting(cond corev1.NodeCondition, f *report.Finding) bool 
 	switch {
 	case n.NoClock: // its age is only a lower bound
 		return false
-	case age < startupGracePeriod:
+	case age < passing.NodeStart:
 		f.Figures = append([]report.Figure{report.FigureCause.Row(f.Headline)}, f.Figures...)
 		f.Headline = fmt.Sprintf("it joined %s ago and is not ready yet", check.Lasted(age))
 	case since < starts && justStarted.MatchString(cond.Message):

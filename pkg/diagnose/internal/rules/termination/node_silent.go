@@ -12,6 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -55,6 +56,10 @@ func nodeNotReady(c *facts.Pod) []report.Finding {
 	}
 	if text := evictionForecast(c, cond); text != "" {
 		f.Figures = append(f.Figures, report.Figure{Name: "next", Text: text})
+	}
+	if !c.NoClock && passing.Within(passing.NodeStart, c.Node.Object.CreationTimestamp.Time, c.At) {
+		f.Headline, f.Figures = fmt.Sprintf("node %s is still starting", check.Cut(c.Node.Name, 30)), nil
+		passing.Wait(&f, "Wait: a new node takes a few minutes to become Ready.")
 	}
 	if by, why, removing := nodeBeingRemoved(c); removing {
 		f.Headline, f.Figures = "the node is being removed"+by, nil

@@ -12,14 +12,13 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/exits"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
 func init() { podRule(probeFailing, report.ProbeFailing) }
 
 const (
-	// probeGrace is how long a container may take to pass its probes before that is reported.
-	probeGrace = time.Minute
 	// recentFailure is the maximum age of a liveness probe failure that is still reported.
 	recentFailure = 5 * time.Minute
 )
@@ -38,11 +37,11 @@ func probeFailing(c *facts.Pod) []report.Finding {
 		ran := c.At.Sub(started)
 		switch {
 		case k.StartupProbe != nil && status.Started != nil && !*status.Started:
-			if ran >= probeGrace {
+			if ran >= passing.Probes {
 				out = append(out, failing(c, k, exits.StartupProbeFailed, k.StartupProbe, fmt.Sprintf("has run for %s without passing its startup probe", check.Lasted(ran)), report.Proven))
 			}
 		case k.ReadinessProbe != nil && !status.Ready:
-			if ran >= probeGrace && (ran >= readyBy(k.ReadinessProbe) || len(probeEvents(c, k, exits.ReadinessProbeFailed)) > 0) {
+			if ran >= passing.Probes && (ran >= readyBy(k.ReadinessProbe) || len(probeEvents(c, k, exits.ReadinessProbeFailed)) > 0) {
 				out = append(out, failing(c, k, exits.ReadinessProbeFailed, k.ReadinessProbe, "is running but fails its readiness probe, so it receives no traffic", report.Proven))
 			}
 		case k.LivenessProbe != nil:

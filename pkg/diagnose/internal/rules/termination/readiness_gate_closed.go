@@ -8,6 +8,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -21,7 +22,7 @@ func readinessGateClosed(c *facts.Pod) []report.Finding {
 	}
 	ready, reported := conditions[corev1.PodReady]
 	onlyContainersReady := reported && ready.Status != corev1.ConditionTrue && conditions[corev1.ContainersReady].Status == corev1.ConditionTrue
-	if !onlyContainersReady || endedOrDeleted(c) || c.At.Sub(ready.LastTransitionTime.Time) < probeGrace {
+	if !onlyContainersReady || endedOrDeleted(c) || c.At.Sub(ready.LastTransitionTime.Time) < passing.Probes {
 		return nil
 	}
 	for _, gate := range c.Object.Spec.ReadinessGates {

@@ -1,0 +1,45 @@
+package diagnose
+
+import (
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+)
+
+// eventStatus is Karpenter's latest event on why an object is not disrupted, with its age. An event outlives its cause by an hour,
+// so one that the findings contradict is left out.
+func eventStatus(s *snapshot.Snapshot, at time.Time, kind, name string, findings []report.Finding) string {
+	var last *corev1.Event
+	for _, e := range s.EventsFor("DisruptionBlocked", "Unconsolidatable") {
+		aboutObject := e.InvolvedObject.Kind == kind && e.InvolvedObject.Name == name
+		if !aboutObject || contradicted(e, findings) {
+			continue
+		}
+		if last == nil || facts.LastSeen(*e).After(facts.LastSeen(*last)) {
+			last = e
+		}
+	}
+	if last == nil {
+		return ""
+	}
+	text := last.Reason + ": " + last.Message
+	if age := at.Sub(facts.LastSeen(*last)); age >= time.Minute {
+		text = check.Lasted(age) + " ago, " + text
+	}
+	return check.Cut(text, 2*check.LongestHeadline-26)
+}
+
+// contradicted reports whether an event names a blocker that the objects no longer show.
+func contradicted(e *corev1.Event, findings []report.Finding) bool {
+	code, known := karpenter.ReportedCode(e.Message)
+	return known && !slices.ContainsFunc(findings, func(f report.Finding) bool {
+		return f.Code == code || (isNeed(f) && code.Has(report.Need))
+	})
+}

@@ -1,0 +1,111 @@
+package cputime
+
+import (
+	"math"
+	"time"
+
+	"github.com/noderes/kubectl-noderes/pkg/cgroup"
+)
+
+// Recurrence is what the recent past shows of throttling that a container's totals have and its sample lacks.
+type Recurrence int
+
+// A sample of a few seconds can fall between two bursts, however many periods it has. PSI's averages cover the last minutes.
+const (
+	// Over: there is no such throttling, or it has ended.
+	Over Recurrence = iota
+	// Undecided: the data fit both throttling that ended and throttling that recurs.
+	Undecided
+	// Recurs: the container has recently waited for its quota about as much as in its whole life.
+	Recurs
+)
+
+// leastWait is the share of time below which an average of PSI is noise.
+const leastWait = 0.001
+
+// Recurrence judges a container whose sample shows no throttling.
+func (l *Level) Recurrence() Recurrence {
+	if !l.quietAfterThrottling() || l.noRecentWait() {
+		return Over
+	}
+	life := l.Lifetime
+	beyondStartup := l.throttledTime() >= BeyondStartup
+	p, err := l.Group.Pressure("cpu")
+	if age := l.uptime(); err != nil || p.Some == nil || p.Some.Total == 0 || age <= 0 {
+		switch idle := l.Rate.Periods < cgroup.LeastPeriods; {
+		case !beyondStartup:
+			return Over
+		case idle: // the totals are all that is known
+			return Recurs
+		}
+		return Undecided
+	}
+	waited := time.Duration(min(p.Some.Total, math.MaxInt64/1000)) * time.Microsecond
+	byQuota := life.ThrottledUsec >= p.Some.Total/2
+	usual := waited.Seconds() / l.uptime().Seconds()
+	recent, _ := l.WaitAfterStart()
+	switch {
+	case byQuota && beyondStartup && recent >= 0.25*usual, byQuota && l.waitsAsUsual(p.Some, usual):
+		return Recurs
+	case l.throttledTime() < waited/4: // most waiting has another cause
+		return Over
+	case beyondStartup && recent >= 0.1*usual, recent >= 0.5*usual:
+		return Undecided
+	}
+	return Over
+}
+
+// quietAfterThrottling reports that the totals show throttling by the present quota, and the sample does not.
+func (l *Level) quietAfterThrottling() bool {
+	if l.Kind != cgroup.Container || !l.Limited() || l.RateErr != nil {
+		return false
+	}
+	if l.Rate.Periods >= cgroup.LeastPeriods && Significant(l.Rate) {
+		return false
+	}
+	life := l.Lifetime
+	// A throttled period spends about one quota. With less usage than that, the periods were counted before the limit was raised.
+	sameQuota := float64(life.UsageUsec) >= 0.8*float64(life.Throttled)*float64(l.Max.Quota)
+	return Significant(life) && sameQuota && !resizedSince(l.node, cgroup.ParsePath(l.Group.Path).PodUID, time.Time{})
+}
+
+// throttledTime is the length of all throttled periods.
+func (l *Level) throttledTime() time.Duration {
+	return time.Duration(min(float64(l.Lifetime.Throttled)*float64(l.Max.Period), math.MaxInt64/2000)) * time.Microsecond
+}
+
+// waitsAsUsual reports that an average is near the lifetime's share of waiting. PSI forgets a wait within minutes, so after a
+// throttled start alone it is less than half of that.
+func (l *Level) waitsAsUsual(some *cgroup.PressureLine, usual float64) bool {
+	const leastPeriods, leastShare = 30, 0.6
+	age := l.uptime()
+	near := func(percent float64, window time.Duration) bool {
+		return age >= 2*window && percent/100 >= leastShare*usual
+	}
+	mostlyUnthrottled := l.Lifetime.Throttled >= leastPeriods && l.throttledTime() <= age/2
+	return mostlyUnthrottled && (near(some.Avg60, time.Minute) || near(some.Avg300, 5*time.Minute))
+}
+
+// WaitAfterStart is the largest share of time in which a thread waited for a CPU, by PSI's averages over 1 and 5 minutes, and that
+// average's window. An average counts only if it is more than the container's start can have left in it.
+func (l *Level) WaitAfterStart() (share float64, window time.Duration) {
+	p, err := l.Group.Pressure("cpu")
+	age := l.uptime().Seconds()
+	if err != nil || p.Some == nil || age <= 0 {
+		return 0, 0
+	}
+	// A start is throttled in most of its periods. At worst, all waiting happened at its very end.
+	start := min(10+1.5*l.throttledTime().Seconds(), BeyondStartup.Seconds())
+	for _, average := range []struct {
+		percent float64
+		window  time.Duration
+	}{{p.Some.Avg60, time.Minute}, {p.Some.Avg300, 5 * time.Minute}} {
+		w, now := average.window.Seconds(), average.percent/100
+		fromStart := min(float64(p.Some.Total)/1e6/w, 1) * math.Exp(-max(age-start, 0)/w)
+		filled := 1 - math.Exp(-age/w) // an average begins at 0
+		if now >= leastWait && now > fromStart && now/filled > share {
+			share, window = min(now/filled, 1), average.window
+		}
+	}
+	return share, window
+}

@@ -1,0 +1,88 @@
+package cpu
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// RecentPast withdraws the all-clear of a container's CPU time if it holds for the sample, but not for the minutes before.
+var RecentPast = check.Combiner[*facts.Pod]{Combine: recentPast}
+
+// Reasons of a withdrawn all-clear.
+const (
+	reasonMayRecur        report.Reason = "ThrottlingMayRecur"
+	reasonUnexplainedWait report.Reason = "UnexplainedWait"
+)
+
+func recentPast(pod *facts.Pod, findings []report.Finding) []report.Finding {
+	c := podOf(pod)
+	for _, k := range c.CPU() {
+		ofCPU := func(f report.Finding) bool { return f.Subject.Container == k.Name && f.Code.Group() == report.GroupCPU }
+		i := slices.IndexFunc(findings, func(f report.Finding) bool { return ofCPU(f) && f.Code.Has(report.AllClear) })
+		explained := slices.ContainsFunc(findings, func(f report.Finding) bool { return f.Code.Group() == report.GroupCPU && f.Severity != report.Info })
+		if i < 0 || explained {
+			continue
+		}
+		if k.Own().Recurrence() == cputime.Undecided {
+			c.mayRecur(k, &findings[i])
+		} else if share, when, evidence := c.recentWait(k); share >= longWait {
+			f := &findings[i]
+			f.Headline = fmt.Sprintf("not throttled, but waited for a CPU %.0f%% of %s", 100*share, when)
+			f.Summary += fmt.Sprintf(" A thread waited for a CPU %.0f%% of %s, and the data do not show why.", 100*share, when)
+			c.withdraw(f, reasonUnexplainedWait, evidence)
+		}
+	}
+	return findings
+}
+
+// longWait is the share of waiting that rules out an all-clear even without a cause. A program's own threads account for some.
+const longWait = 2.5 * WaitingShare
+
+// recentWait is the share of time in which a thread waited for a CPU: in the sample, or in the last minutes if that is more.
+func (c *Pod) recentWait(k Container) (share float64, when string, evidence []report.Evidence) {
+	own := k.Own()
+	if p, err := own.Group.Pressure("cpu"); err == nil && p.Some != nil {
+		if _, window := own.WaitAfterStart(); window > 0 {
+			share, when = p.Some.Avg60/100, "the last minute"
+			evidence = []report.Evidence{c.FileEvidence(own.Group.File("cpu.pressure"), "some avg60", fmt.Sprintf("%.2f", p.Some.Avg60), "percent of the last 60 s in which a thread waited for a CPU")}
+		}
+	}
+	if some, ok := c.GrowthOf(own.Group, facts.PressureSome); ok && some.Share() > share {
+		return min(some.Share(), 1), "the sample", some.Evidence(c, "time in which at least one thread waited for a CPU")
+	}
+	return share, when, evidence
+}
+
+func (c *Pod) mayRecur(k Container, f *report.Finding) {
+	own := k.Own()
+	totals := own.Totals().For(c.Pod, k)
+	f.Headline = fmt.Sprintf("throttled in %s of CFS periods since start, but not in this sample", check.Percent(totals.Ratio))
+	f.Figures = quietFigures(totals)
+	var evidence []report.Evidence
+	if share, window := own.WaitAfterStart(); window > 0 {
+		text := fmt.Sprintf("%s of the last %s, for a CPU", check.Percent(share), check.Lasted(window))
+		f.Figures = append(f.Figures, report.Figure{Name: "waiting", Share: &share, Text: text})
+		evidence = append(evidence, c.FileEvidence(own.Group.File("cpu.pressure"), fmt.Sprintf("some avg%.0f", window.Seconds()), check.Percent(share), "share of the time in which a thread waited, for any cause"))
+	}
+	f.Summary += " The data do not show whether the throttling has ended or recurs between samples."
+	f.Figures = append(f.Figures, report.Figure{Name: "note", Text: "The data do not show whether the throttling has ended or recurs."})
+	c.withdraw(f, reasonMayRecur, evidence)
+}
+
+// withdraw turns an all-clear into an open question, with the command that decides it.
+func (c *Pod) withdraw(f *report.Finding, reason report.Reason, evidence []report.Evidence) {
+	f.Figures = slices.DeleteFunc(f.Figures, func(figure report.Figure) bool { return figure.Name == cputime.SettleFigure })
+	f.Role, f.Reason, f.Title = report.RoleUnknown, reason, "Inconclusive"
+	f.Because = append(f.Because, evidence...)
+	f.Cap(report.Likely)
+	f.Remedies = []report.Remedy{{
+		Summary: "Watch the pod through a full cycle of its work, or add --since=24h to read its history from Prometheus.",
+		Steps:   change.Plugin("top", "pods", c.Object.Name, "-n", c.Object.Namespace, "-w"),
+	}}
+}

@@ -1,0 +1,52 @@
+package karpenter
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/disruption"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// markPassing marks the findings of a node that describe a state which ends by itself.
+func (n *nodeCase) markPassing(found []report.Finding) []report.Finding {
+	for i := range found {
+		f := &found[i]
+		switch f.Code {
+		case report.NodeClaimNotInitialized:
+			if n.Launching(n.State) {
+				f.Headline = fmt.Sprintf("launched %s ago, and still starting", scaledown.Span(max(0, n.At.Sub(n.State.NodeClaim.CreationTimestamp.Time))))
+				passing.Wait(f, "Wait: a new node takes a few minutes to join and initialize. If it takes longer than "+scaledown.Span(passing.Join)+", run this again.")
+			}
+		case report.PodDoNotDisrupt:
+			if n.onlyNewJobs() {
+				passing.Mark(f)
+				f.Remedies = slices.Insert(f.Remedies, 0, report.Remedy{Summary: "Wait: the annotation protects a new Job, and stops blocking when the Job completes."})
+			}
+		case report.ConsolidateAfterRunning:
+			// The rule suggests a change only for a timer that keeps being reset.
+			f.Passing = len(f.Remedies) == 0 || f.Reason == "DebugPod"
+		case report.NodeNominated:
+			f.Passing = f.Reason == ""
+		case report.AlreadyDisrupting:
+			f.Passing = true // drain-stuck reports one that outlasts its time
+		}
+	}
+	return found
+}
+
+// onlyNewJobs reports whether every pod with do-not-disrupt belongs to a new Job.
+func (n *nodeCase) onlyNewJobs() bool {
+	return !slices.ContainsFunc(n.blocked(disruption.CheckPodDoNotDisrupt), func(b disruption.Blocker) bool {
+		pod := n.PodNamed(b.Pod.Namespace, b.Pod.Name)
+		return pod == nil || !n.IsNewJob(pod)
+	})
+}
+
+// blamesLaunch reports whether Karpenter's message is about a simulation that failed only for a node that was starting then.
+func (c *Cluster) blamesLaunch(message string) bool {
+	stuck := func(n *disruption.Node) bool { return n.Managed() && !n.Initialized() && !c.Launching(n) }
+	return containsFold(message, "would schedule against") && c.NodesErr == nil && !slices.ContainsFunc(c.Nodes, stuck)
+}

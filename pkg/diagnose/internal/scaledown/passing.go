@@ -1,0 +1,99 @@
+package scaledown
+
+import (
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
+	"github.com/noderes/kubectl-noderes/pkg/disruption"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
+)
+
+// IsPassing is [passing.Within]. Without a capture time an age is only a lower bound, so no state is known to be passing.
+func (c *Cluster) IsPassing(usual time.Duration, since time.Time) bool {
+	now, recorded := c.Snap.Now()
+	timed := recorded || !c.At.Equal(now)
+	return timed && passing.Within(usual, since, c.At)
+}
+
+// Launching reports whether a node of Karpenter's is not initialized yet, and within the usual time of a launch.
+func (c *Cluster) Launching(n *disruption.Node) bool {
+	switch {
+	case n.NodeClaim == nil, n.NodeClaim.DeletionTimestamp != nil:
+		return false
+	case n.Node == nil:
+		return !n.NodeClaim.IsTrue(karpenter.ConditionRegistered) && c.IsPassing(passing.Join, n.NodeClaim.CreationTimestamp.Time)
+	}
+	return !n.Initialized() && c.IsPassing(passing.NodeStart, n.Node.CreationTimestamp.Time)
+}
+
+// Recovering reports whether a PodDisruptionBudget allows no eviction only because pods are being replaced, as in a rollout or a drain.
+func (c *Cluster) Recovering(pdb *policyv1.PodDisruptionBudget) bool {
+	known, ok := c.recovering[pdb]
+	if !ok {
+		known = c.findRecovering(pdb)
+		c.recovering[pdb] = known
+	}
+	return known
+}
+
+func (c *Cluster) findRecovering(pdb *policyv1.PodDisruptionBudget) bool {
+	s := pdb.Status
+	blocked := meta.FindStatusCondition(s.Conditions, policyv1.DisruptionAllowedCondition)
+	if s.DisruptionsAllowed > 0 || s.DesiredHealthy >= s.ExpectedPods || syncFailed(pdb) != nil {
+		return false
+	}
+	if blocked == nil || !c.IsPassing(passing.Rollout, blocked.LastTransitionTime.Time) {
+		return false
+	}
+	for i := range c.Pods {
+		pod := &c.Pods[i]
+		if pod.Namespace == pdb.Namespace && c.failsToStart(pod) && slices.Contains(c.Matching.Matching(pod), pdb) {
+			return false
+		}
+	}
+	return true
+}
+
+// failsToStart reports whether a pod is not Ready, and more than a normal start explains.
+func (c *Cluster) failsToStart(pod *corev1.Pod) bool {
+	if !facts.Active(pod) || pod.DeletionTimestamp != nil || HasReady(pod, corev1.ConditionTrue) {
+		return false
+	}
+	failed := func(s corev1.ContainerStatus) bool {
+		w := s.State.Waiting
+		return s.RestartCount > 0 || (w != nil && w.Reason != "ContainerCreating" && w.Reason != "PodInitializing")
+	}
+	return slices.ContainsFunc(slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses), failed) ||
+		!c.IsPassing(passing.PodStart, pod.CreationTimestamp.Time)
+}
+
+// IsNewJob reports whether a pod belongs to a Job, and is younger than a Job usually takes.
+func (c *Cluster) IsNewJob(pod *corev1.Pod) bool {
+	owner := metav1.GetControllerOfNoCopy(pod)
+	return owner != nil && owner.Kind == "Job" && c.IsPassing(passing.NewJob, pod.CreationTimestamp.Time)
+}
+
+// passingStates are those that the simulation looks past.
+func (c *Cluster) passingStates() placement.Passing {
+	out := placement.Passing{Nodes: map[string]bool{}, PDBs: map[types.NamespacedName]bool{}}
+	for _, n := range c.Nodes {
+		if c.Launching(n) {
+			out.Nodes[n.Name()] = true
+		}
+	}
+	for i := range c.PDBs {
+		if pdb := &c.PDBs[i]; c.Recovering(pdb) {
+			out.PDBs[types.NamespacedName{Namespace: pdb.Namespace, Name: pdb.Name}] = true
+		}
+	}
+	return out
+}
