@@ -48,7 +48,8 @@ func (j *Judged) causes(at time.Time) []*row {
 	var out []*row
 	findings, lead := j.Report.Findings, j.Report.LeadIndex()
 	for i, f := range findings {
-		if f.Severity == report.Info || (i != lead && redundant(findings, i, lead)) {
+		notable := f.Severity != report.Info || (i == lead && savesNodes(f))
+		if !notable || (i != lead && redundant(findings, i, lead)) {
 			continue
 		}
 		d := check.DraftOf(findings, i)
@@ -64,6 +65,9 @@ func (j *Judged) causes(at time.Time) []*row {
 			answer = *j.Report.Answer
 		}
 		answer.More = 0
+		if f.Severity == report.Info && j.Report.Kind == report.NodePoolReport {
+			f.Subject = report.Subject{Kind: "NodePool", Name: j.Report.Metadata.Name} // the saving is the pool's, whichever node shows it
+		}
 		r := j.row(f, &answer)
 		if f.Past || j.recovered(f, r.Last.Time, at) {
 			r.Over = true
@@ -91,6 +95,12 @@ func (j *Judged) causes(at time.Time) []*row {
 		answer = *check.NewAnswer(d)
 	}
 	return []*row{j.row(f, &answer)}
+}
+
+// savesNodes reports whether a lasting cause has a fix that frees nodes in the simulation. It is no fault, but worth a row.
+func savesNodes(f report.Finding) bool {
+	c := check.ShownCheck(f)
+	return !f.Passing && f.Code.Has(report.Need) && c != nil && len(c.Frees) > 0
 }
 
 // redundant reports whether another row of the report stands for findings[i].
