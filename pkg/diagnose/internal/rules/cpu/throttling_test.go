@@ -87,7 +87,7 @@ func throttlingFamily() bundletest.Family {
 			b.Put("app", "cpu.max", "100000 100000")
 			b.Put(bundletest.PodGroup, "cpu.max", "100000 100000")
 		}), Want: []string{idleNow}},
-		{Name: "throttled before, busy below the limit now", On: bundletest.ThrottledPod, Edit: both(old, bundletest.Counts(300, 0, 0, 600_000)), Want: []string{history}},
+		{Name: "throttled before, busy below the limit now", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(both(old, bundletest.Counts(300, 0, 0, 600_000)), func(b *bundletest.Bundle) { b.Waits("app", 0) }), Want: []string{history}},
 		{Name: "under 1% of its life", On: bundletest.ThrottledPod, Edit: both(bundletest.Counts(20_000, 190, 18_000_000, 50_000_000), bundletest.Counts(300, 0, 0, 600_000)), Want: []string{quiet}},
 		{Name: "only the pod's meter of the one limit moves", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {
 			b.CPU("app", young, bundletest.Counts(300, 0, 0, 1_500_000))
