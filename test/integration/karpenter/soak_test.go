@@ -187,7 +187,7 @@ func (s *soak) askAll(ctx context.Context, t *testing.T, scores []*score) {
 	}
 	if *moments != "" {
 		file := filepath.Join(*moments, fmt.Sprintf("%03d.tar.gz", s.round))
-		if _, errs, err := plane.Noderes(ctx, s.plugin, s.Dir(), s.kubeconfig, "collect", "nodepool", "--access=api", "-o", file); err != nil {
+		if _, errs, err := plane.Noderes(ctx, s.plugin, s.Dir(), s.kubeconfig, "collect", "nodepool", "--access=api", "--timeout=2m", "-o", file); err != nil {
 			t.Errorf("collect: %v\n%s", err, errs)
 		}
 	}
@@ -196,7 +196,7 @@ func (s *soak) askAll(ctx context.Context, t *testing.T, scores []*score) {
 func (s *soak) judge(ctx context.Context, t *testing.T, sc *score, question []string, pinned string) {
 	t.Helper()
 	// No debug pods: kwok cannot run them.
-	out, errs, err := plane.Noderes(ctx, sc.plugin, s.Dir(), s.kubeconfig, slices.Concat(question, []string{"--access=api", "-o", "json"})...)
+	out, errs, err := plane.Noderes(ctx, sc.plugin, s.Dir(), s.kubeconfig, slices.Concat(question, []string{"--access=api", "--timeout=2m", "-o", "json"})...)
 	var list struct {
 		soakReport
 		Items []soakReport

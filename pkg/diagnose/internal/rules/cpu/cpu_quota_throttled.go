@@ -30,6 +30,11 @@ func cpuQuotaThrottled(c *Pod) []report.Finding {
 		} else if !m.Steady() {
 			c.addKernelQuotaBug(m.Throttle, &f)
 		}
+		if k := m.Container.Container; m.Reason() == check.ReasonSustainedThrottling && c.gaveUp(k) {
+			f.Explains = append(f.Explains, report.ProgramEnded)
+			f.Figures = append(report.Figures(f.Figures).Top(report.MaxFigures-1), report.Figure{Name: "note",
+				Text: "Its last run was CPU-bound until it exited, so a timeout may have expired. If its log shows another error, fix that first."})
+		}
 		out = append(out, f)
 	}
 	return out
@@ -57,7 +62,10 @@ func (c *Pod) killedWhileThrottled(m Measurement) bool {
 func (c *Pod) gaveUp(k facts.Container) bool {
 	const leastRun = 10 * time.Second
 	end := k.End()
-	if end.Reason != "Error" || end.ExitCode == exits.SIGKILL || end.FinishedAt.Sub(end.StartedAt.Time) < leastRun {
+	if end == nil || end.Reason != "Error" || end.StartedAt.IsZero() {
+		return false
+	}
+	if _, signalled := facts.SignalOf(end.ExitCode); signalled || end.FinishedAt.Sub(end.StartedAt.Time) < leastRun {
 		return false
 	}
 	_, busy := cputime.BusyOf(c.Pod, k)
