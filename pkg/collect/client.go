@@ -108,7 +108,7 @@ func refuses(err error) bool {
 // get reads one answer whole. Path is relative to the server, its elements
 // already escaped.
 func (c *Client) get(ctx context.Context, path string, query url.Values) ([]byte, error) {
-	data, err := c.getAs(ctx, path, query, wholeObjects, 0)
+	data, err := c.getAs(ctx, path, query, wholeObjects, nil)
 	return whole(data, err)
 }
 
@@ -124,7 +124,7 @@ func whole(data []byte, err error) ([]byte, error) {
 }
 
 // getAs is get of one media type. The answer is expected to have so many bytes; 0 is not known.
-func (c *Client) getAs(ctx context.Context, path string, query url.Values, accept string, expected int) ([]byte, error) {
+func (c *Client) getAs(ctx context.Context, path string, query url.Values, accept string, into []byte) ([]byte, error) {
 	select {
 	case c.slot <- struct{}{}:
 		defer func() { <-c.slot }()
@@ -132,7 +132,7 @@ func (c *Client) getAs(ctx context.Context, path string, query url.Values, accep
 		return nil, c.unreached(ctx.Err(), false)
 	}
 	for attempt := 1; ; attempt++ {
-		data, wait, err := c.exchange(ctx, http.MethodGet, path, query, http.Header{"Accept": {accept}}, nil, expected)
+		data, wait, err := c.exchange(ctx, http.MethodGet, path, query, http.Header{"Accept": {accept}}, nil, into)
 		if wait < 0 || attempt == attempts {
 			return data, err
 		}
@@ -146,7 +146,7 @@ func (c *Client) getAs(ctx context.Context, path string, query url.Values, accep
 
 // exchange makes one request and reads the answer whole. Wait is how long to wait
 // before another attempt, negative where that would be of no use. It ends with ctx.
-func (c *Client) exchange(ctx context.Context, method, path string, query url.Values, header http.Header, body []byte, expected int) (data []byte, wait time.Duration, err error) {
+func (c *Client) exchange(ctx context.Context, method, path string, query url.Values, header http.Header, body, into []byte) (data []byte, wait time.Duration, err error) {
 	target := strings.TrimSuffix(c.base.String(), "/") + path
 	if len(query) > 0 {
 		target += "?" + query.Encode()
@@ -169,7 +169,7 @@ func (c *Client) exchange(ctx context.Context, method, path string, query url.Va
 		return nil, -1, c.unreached(err, sent.Load())
 	}
 	defer resp.Body.Close()
-	answer := bytes.NewBuffer(make([]byte, 0, expected+bytes.MinRead))
+	answer := bytes.NewBuffer(into[:0])
 	_, err = answer.ReadFrom(io.LimitReader(resp.Body, snapshot.MaxFileBytes+1))
 	data = answer.Bytes()
 	proxied := strings.Contains(path, "/proxy/")
@@ -267,7 +267,7 @@ func statusIn(data []byte) (status metav1.Status, ok bool) {
 	}
 	enveloped, ok := bytes.CutPrefix(data, protobufMark)
 	if !ok {
-		ok = json.Unmarshal(data, &status) == nil && status.Kind == "Status"
+		ok = bytes.Contains(data, []byte(`"Status"`)) && json.Unmarshal(data, &status) == nil && status.Kind == "Status"
 		return status, ok
 	}
 	var envelope runtime.Unknown

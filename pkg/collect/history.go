@@ -313,7 +313,7 @@ func (c *Client) proxied(service history.Service) history.Server {
 	return history.Server{
 		Name: service.String() + ", through the API server",
 		Get: func(ctx context.Context, path string, query url.Values) ([]byte, error) {
-			data, err := c.getAs(ctx, service.Proxied()+path, query, "application/json", 0)
+			data, err := c.getAs(ctx, service.Proxied()+path, query, "application/json", nil)
 			var status *statusError
 			switch {
 			case errors.As(err, &status) && status.proxied:

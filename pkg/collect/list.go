@@ -32,7 +32,7 @@ var (
 	protobufMark = []byte("k8s\x00") // begins every answer in protobuf
 )
 
-// listed is one object of a list as it came, in JSON or protobuf.
+// listed is one object of a list as it came, in JSON or protobuf. Its data are overwritten by the next page.
 type listed struct {
 	data     []byte
 	protobuf bool
@@ -50,8 +50,9 @@ func (l listed) decode(object interface{ Unmarshal([]byte) error }) error {
 func (c *Client) each(ctx context.Context, path string, query url.Values, accept string, take func(listed) error) error {
 	query = clone(query)
 	query.Set("limit", "500")
-	for n, size := 0, 0; ; {
-		data, err := c.getAs(ctx, path, query, accept, size)
+	var page []byte // a page has several MB, so all share one buffer
+	for n := 0; ; {
+		data, err := c.getAs(ctx, path, query, accept, page)
 		var status *statusError
 		if errors.As(err, &status) && status.code == http.StatusGone && status.next != "" && status.next != query.Get("continue") && query.Has("continue") {
 			query.Set("continue", status.next)
@@ -60,7 +61,7 @@ func (c *Client) each(ctx context.Context, path string, query url.Values, accept
 		if err != nil {
 			return err
 		}
-		size = len(data) + len(data)/8 // pages are of like size
+		page = data
 		next, err := eachItem(data, func(l listed) error {
 			switch n++; {
 			case n > maxListed:

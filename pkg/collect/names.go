@@ -48,7 +48,7 @@ func (c *Client) names(ctx context.Context, path string) []string {
 
 // metadata reads the first page of a list, and of it only what every object has.
 func (c *Client) metadata(ctx context.Context, path string, each func(*metav1.ObjectMeta)) {
-	data, err := c.getAs(ctx, path, url.Values{"limit": {"500"}}, metadataOnly, 0)
+	data, err := c.getAs(ctx, path, url.Values{"limit": {"500"}}, metadataOnly, nil)
 	if err != nil {
 		return
 	}

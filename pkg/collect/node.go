@@ -18,6 +18,9 @@ import (
 // hold up the rest.
 const kubeletTimeout = 10 * time.Second
 
+// keptOf reduces the response of each of a kubelet's endpoints to what a snapshot keeps.
+var keptOf = map[string]func([]byte) ([]byte, error){"configz": redactKubelet, "stats/summary": compactStats, "metrics/cadvisor": trimMetrics}
+
 // A nodeObject is a node as the API server gives it, or why it does not.
 type nodeObject struct {
 	data []byte
@@ -97,11 +100,7 @@ func (c *collector) node(ctx context.Context, name string, object nodeObject) {
 	}
 	for file, endpoint := range asked {
 		part.Go(func() {
-			keep := redactKubelet
-			if file == metricsFile {
-				keep = trimMetrics
-			}
-			data, err := c.kubelet(ctx, name, file, endpoint, keep)
+			data, err := c.kubelet(ctx, name, file, endpoint, keptOf[endpoint])
 			c.mu.Lock()
 			defer c.mu.Unlock()
 			switch {

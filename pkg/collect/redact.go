@@ -154,7 +154,7 @@ func otherJVMOptions(text string) []string {
 func redactKubelet(data []byte) ([]byte, error) {
 	o, err := decodeObject(data)
 	if err != nil {
-		return nil, errors.New("the kubelet's response is not a JSON object")
+		return nil, errNoObject
 	}
 	config, ok := o["kubeletconfig"].(map[string]any)
 	if !ok {
@@ -164,3 +164,14 @@ func redactKubelet(data []byte) ([]byte, error) {
 	delete(config, "staticPodURLHeader")
 	return json.Marshal(o)
 }
+
+// compactStats keeps a kubelet's statistics, which have nothing to redact, without decoding them.
+func compactStats(data []byte) ([]byte, error) {
+	var out bytes.Buffer
+	if json.Compact(&out, data) != nil || !bytes.HasPrefix(out.Bytes(), []byte("{")) {
+		return nil, errNoObject
+	}
+	return out.Bytes(), nil
+}
+
+var errNoObject = errors.New("the kubelet's response is not a JSON object")

@@ -29,7 +29,7 @@ var (
 	topConfig = kubeletFile{"configz.json", "configz", nil, redactKubelet}
 	// topUse stands in for a node's files.
 	topUse = []kubeletFile{
-		{"stats-summary.json", "stats/summary", url.Values{"only_cpu_and_memory": {"true"}}, redactKubelet},
+		{"stats-summary.json", "stats/summary", url.Values{"only_cpu_and_memory": {"true"}}, compactStats},
 		{metricsFile, "metrics/cadvisor", nil, trimMetrics},
 	}
 )

@@ -20,6 +20,6 @@ func (c *Client) send(ctx context.Context, method, path string, query url.Values
 		}
 		header.Set("Content-Type", "application/json")
 	}
-	data, _, err := c.exchange(ctx, method, path, query, header, payload, 0)
+	data, _, err := c.exchange(ctx, method, path, query, header, payload, nil)
 	return whole(data, err)
 }

@@ -84,7 +84,7 @@ func TestEventHasItsAgeUnlessContradicted(t *testing.T) {
 		t.Errorf("an initialized node has the status %q", status)
 	}
 	w.event("Node", "x", "DisruptionBlocked", `Pod has "karpenter.sh/do-not-disrupt" annotation (Pod=shop/p)`, 7*time.Minute)
-	if status := explainX(t, w).Answer.Status; !strings.Contains(status, "do-not-disrupt") || !strings.Contains(status, "7m") {
+	if status := explainX(t, w).Answer.Status; !strings.Contains(status, "do-not-disrupt") || !strings.Contains(status, "7 min") {
 		t.Errorf("status %q, want the annotation and its age", status)
 	}
 }
