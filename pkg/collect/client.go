@@ -123,7 +123,7 @@ func whole(data []byte, err error) ([]byte, error) {
 	return data, nil
 }
 
-// getAs is get of one media type. The answer is expected to have so many bytes; 0 is not known.
+// getAs is get of one media type. The answer overwrites into, if that is large enough.
 func (c *Client) getAs(ctx context.Context, path string, query url.Values, accept string, into []byte) ([]byte, error) {
 	select {
 	case c.slot <- struct{}{}:
