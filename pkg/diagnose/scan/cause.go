@@ -100,7 +100,7 @@ func (j *Judged) causes(at time.Time) []*row {
 // savesNodes reports whether a lasting cause has a fix that frees nodes in the simulation. It is no fault, but worth a row.
 func savesNodes(f report.Finding) bool {
 	c := check.ShownCheck(f)
-	return !f.Passing && f.Code.Has(report.Need) && c != nil && len(c.Frees) > 0
+	return f.Code.Has(report.Need) && c != nil && len(c.Frees) > 0
 }
 
 // redundant reports whether another row of the report stands for findings[i].

@@ -70,7 +70,8 @@ func (c *Cluster) failsToStart(pod *corev1.Pod) bool {
 	}
 	failed := func(s corev1.ContainerStatus) bool {
 		w := s.State.Waiting
-		return s.RestartCount > 0 || (w != nil && w.Reason != "ContainerCreating" && w.Reason != "PodInitializing")
+		waitsOnFailure := w != nil && w.Reason != "ContainerCreating" && w.Reason != "PodInitializing"
+		return s.RestartCount > 0 || waitsOnFailure
 	}
 	return slices.ContainsFunc(slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses), failed) ||
 		!c.IsPassing(passing.PodStart, pod.CreationTimestamp.Time)

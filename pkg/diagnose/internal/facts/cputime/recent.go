@@ -31,7 +31,7 @@ func (l *Level) Recurrence() Recurrence {
 	life := l.Lifetime
 	beyondStartup := l.throttledTime() >= BeyondStartup
 	p, err := l.Group.Pressure("cpu")
-	if age := l.uptime(); err != nil || p.Some == nil || p.Some.Total == 0 || age <= 0 {
+	if hasPSI := err == nil && p.Some != nil && p.Some.Total > 0; !hasPSI || l.uptime() <= 0 {
 		switch idle := l.Rate.Periods < cgroup.LeastPeriods; {
 		case !beyondStartup:
 			return Over
