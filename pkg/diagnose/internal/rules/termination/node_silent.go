@@ -57,7 +57,7 @@ func nodeNotReady(c *facts.Pod) []report.Finding {
 	if text := evictionForecast(c, cond); text != "" {
 		f.Figures = append(f.Figures, report.Figure{Name: "next", Text: text})
 	}
-	if !c.NoClock && passing.Within(passing.NodeStart, c.Node.Object.CreationTimestamp.Time, c.At) {
+	if !unreachable && !c.NoClock && passing.Within(passing.NodeStart, c.Node.Object.CreationTimestamp.Time, c.At) {
 		f.Headline, f.Figures = fmt.Sprintf("node %s is still starting", check.Cut(c.Node.Name, 30)), nil
 		passing.Wait(&f, "Wait: a new node takes a few minutes to become Ready.")
 	}
