@@ -20,14 +20,14 @@ func Values(w io.Writer, reports []report.Report) error {
 	merged := map[string]any{}
 	for _, fix := range valuesFixes(reports) {
 		var fields map[string]any
-		if fix.Values == nil || yaml.Unmarshal([]byte(fix.Values.YAML), &fields) != nil || !join(merged, fields) {
+		if yaml.Unmarshal([]byte(fix.YAML), &fields) != nil || !join(merged, fields) {
 			continue
 		}
-		if !slices.Contains(releases, fix.Values.Release) {
-			releases = append(releases, fix.Values.Release)
+		if !slices.Contains(releases, fix.Release) {
+			releases = append(releases, fix.Release)
 		}
-		comments = append(comments, fix.Summary, warning("", fix.Caution))
-		for _, manual := range fix.Values.Manual {
+		comments = append(comments, fix.summary, warning("", fix.caution))
+		for _, manual := range fix.Manual {
 			comments = append(comments, "By hand: "+manual)
 		}
 	}
@@ -47,17 +47,23 @@ func Values(w io.Writer, reports []report.Report) error {
 	return err
 }
 
-func valuesFixes(reports []report.Report) (fixes []report.Fix) {
+// valuesFix is the YAML of one fix, with the text for its comments.
+type valuesFix struct {
+	report.Values
+	summary, caution string
+}
+
+func valuesFixes(reports []report.Report) (fixes []valuesFix) {
 	for _, r := range reports {
 		if r.Plan == nil {
-			if r.Answer != nil && r.Answer.Fix != nil {
-				fixes = append(fixes, *r.Answer.Fix)
+			if a := r.Answer; a != nil && a.Fix != nil && a.Fix.Values != nil {
+				fixes = append(fixes, valuesFix{*a.Fix.Values, a.Fix.Summary, a.Fix.Caution})
 			}
 			continue
 		}
 		for _, step := range slices.Backward(r.Plan.Steps) {
 			for _, v := range step.Values {
-				fixes = append(fixes, report.Fix{Summary: step.Summary, Caution: step.Warnings.Essential().String(), Values: &v})
+				fixes = append(fixes, valuesFix{v, step.Summary, step.Warnings.Essential().String()})
 			}
 		}
 	}

@@ -29,9 +29,7 @@ type locator struct {
 }
 
 func (l *locator) byHand(format string, args ...any) {
-	if sentence := fmt.Sprintf(format, args...); !slices.Contains(l.manual, sentence) {
-		l.manual = append(l.manual, sentence)
-	}
+	l.manual = append(l.manual, fmt.Sprintf(format, args...))
 }
 
 func (l *locator) write(key values.Path, value, old any) {
@@ -186,6 +184,7 @@ func (l *locator) annotations(changed map[string]any) {
 func (l *locator) settings(all []setting) (computed bool) {
 	edited := map[string]values.Entry{} // by key, because one text can hold several settings
 	var left []setting
+	var byHand []replacement
 	for _, s := range all {
 		if s.old == "" {
 			l.addSetting(s)
@@ -204,9 +203,16 @@ func (l *locator) settings(all []setting) (computed bool) {
 			l.place(s, l.chart.place())
 			l.byHand("No key holds %s, so the chart computes it. Its documentation says how to set it to %s.", values.Setting{Name: s.name, Value: s.old}, s.new)
 		case l.sure(m, s.name):
-			l.changeSetting(s, m.Entries[0], edited)
+			byHand = l.changeSetting(s, m.Entries[0], edited, byHand)
 		default:
 			l.place(s, "")
+		}
+	}
+	for _, r := range byHand {
+		if edit := "replace " + check.Join(r.texts); r.Parameter {
+			l.byHand("In the parameter %s of %s, %s.", r.Path, l.object.manager.Release(), edit)
+		} else {
+			l.byHand("%s", l.editWhole(r.Path, edit))
 		}
 	}
 	for _, s := range slices.Backward(left) {
@@ -252,24 +258,31 @@ func (l *locator) place(s setting, where string) {
 	}
 }
 
-func (l *locator) changeSetting(s setting, e values.Entry, edited map[string]values.Entry) {
+// replacement is what the user replaces in one value.
+type replacement struct {
+	values.Entry
+	texts []string
+}
+
+// changeSetting writes the value with the new setting, or else adds that to the replacements by hand.
+func (l *locator) changeSetting(s setting, e values.Entry, edited map[string]values.Entry, byHand []replacement) []replacement {
 	l.place(s, "")
 	old, _ := e.Holds(s.name, s.old)
 	current, again := edited[e.Path.String()]
 	if !again {
 		current = e
 	}
-	changed, whole := current.With(old, s.new)
-	replace := fmt.Sprintf("replace %s with %s", old, values.Setting{Name: old.Name, Value: s.new})
-	switch {
-	case e.Parameter:
-		l.byHand("In the parameter %s of %s, %s.", e.Path, l.object.manager.Release(), replace)
-	case !whole:
-		l.byHand("%s", l.editWhole(e.Path, replace))
-	default:
+	if changed, whole := current.With(old, s.new); whole {
 		edited[e.Path.String()] = changed
 		l.write(e.Path, valueOf(changed), valueOf(e))
+		return byHand
 	}
+	i := slices.IndexFunc(byHand, func(r replacement) bool { return slices.Equal(r.Path, e.Path) })
+	if i < 0 {
+		i, byHand = len(byHand), append(byHand, replacement{Entry: e})
+	}
+	byHand[i].texts = append(byHand[i].texts, fmt.Sprintf("%s with %s", old, values.Setting{Name: old.Name, Value: s.new}))
+	return byHand
 }
 
 // valueOf keeps a number a number, which a chart's schema may require.

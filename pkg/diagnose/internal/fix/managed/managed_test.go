@@ -130,7 +130,7 @@ func routeCases() []routeCase {
 		{name: "a setting keeps its neighbours", metadata: byHelm, values: "javaOpts: -XX:+UseG1GC -Xms1g -Xmx1g -Xss1m", remedy: editing(change.Resources{Env: heap}), keys: "javaOpts",
 			yaml: `{"javaOpts":"-XX:+UseG1GC -Xms600m -Xmx600m -Xss1m"}`, undo: `{"javaOpts":"-XX:+UseG1GC -Xms1g -Xmx1g -Xss1m"}`, aid: upgrade},
 		{name: "a setting beside a secret", metadata: byHelm, values: "javaOpts: -Xms1g -Xmx1g -Dtoken=abc", remedy: editing(change.Resources{Env: heap}), keys: "javaOpts",
-			manual: "replace -Xmx1g with -Xmx600m", aid: upgrade},
+			manual: "replace -Xms1g with -Xms600m and -Xmx1g with -Xmx600m", aid: upgrade},
 		{name: "a setting in a list", metadata: byHelm, values: "extraEnv: [{name: JAVA_TOOL_OPTIONS, value: -Xms1g -Xmx1g}]", remedy: editing(change.Resources{Env: heap}),
 			keys: "extraEnv[0].value", manual: "Copy all of extraEnv ", aid: upgrade},
 		{name: "a setting that the chart computes", metadata: byHelm, values: "resources: BLOCK", remedy: editing(change.Resources{Own: memory("2Gi"), Env: heap}), keys: "resources",
