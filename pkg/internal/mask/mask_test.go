@@ -141,7 +141,7 @@ func TestMessageMasksRandomWords(t *testing.T) {
 		"FailedCreatePodSandBox NetworkPluginNotReady SMTAlignmentError ContainerGCFailed InvalidAMIID.NotFound NodeHasNoDiskPressure OCIRuntimeCreateFailed",
 		"InsufficientFreeAddressesInSubnet VcpuLimitExceeded EC2NodeClassNotReady ec2:DescribeIPv6Pools MaxIPv4AddressesPerENI Standard_NC24ads_A100_v4",
 		"/var/lib/kubelet/pods/c75dc2eb-8ab7-4440-9033-06ff5a2383c8/volumes/kubernetes.io~csi/pvc-0a1b2c3d-8ab7-4440-9033-06ff5a2383c8",
-		"containerd://5be0c1f3a9d84e6f8a2b7c90d1e3f456a7b8c9d0e1f2a3b4c5d6e7f8091a2b3c i-0123456789abcdef0 web-5d4f8c7b9d-x2k9q 0x00007f3a9d84e6f8a2b7c90d1e3f456a",
+		"containerd://5be0c1f3a9d84e6f8a2b7c90d1e3f456a7b8c9d0e1f2a3b4c5d6e7f8091a2b3c 0x00000000BFFE1AB0 i-0123456789abcdef0 web-5d4f8c7b9d-x2k9q 0x00007f3a9d84e6f8a2b7c90d1e3f456a",
 		"java.lang.OutOfMemoryError at org/apache/Http11NioProtocol$Http11Processor 2026-01-05T10:10:00Z GPU-5be0c1f3-a9d8-4e6f-8a2b-7c90d1e3f456",
 	} {
 		if got := Message(text, MaxMessageBytes); got != text {

@@ -66,7 +66,7 @@ func maskRun(run string) string {
 	var mixed shape
 	parts := strings.FieldsFunc(run, isBase64Sign)
 	for _, part := range parts {
-		if s := shapeOf(part); s.lower > 0 && s.upper > 0 {
+		if s := shapeOf(part); s.lower > 0 && s.upper > 0 && !isHex(part) {
 			mixed.add(s)
 		}
 	}
@@ -90,13 +90,20 @@ func isRandomWord(word string, inName bool) bool {
 	const minSingleCase, minDigits = 26, 2
 	s := shapeOf(word)
 	switch {
+	case isHex(word):
+		return false
 	case s.lower > 0 && s.upper > 0:
 		return s.isRandom()
 	case len(word) < minSingleCase, s.upper == 0 && inName:
 		return false
 	}
-	isHex := strings.Trim(strings.TrimPrefix(strings.TrimPrefix(word, "0x"), "pod"), "0123456789abcdefABCDEF") == ""
-	return !isHex && s.digits >= minDigits && s.pieces >= 2*minDigits+1
+	return s.digits >= minDigits && s.pieces >= 2*minDigits+1
+}
+
+// isHex is true for an address, an ID, and the UID in the name of a pod's cgroup.
+func isHex(word string) bool {
+	digits := strings.TrimPrefix(strings.TrimPrefix(word, "0x"), "pod")
+	return strings.Trim(digits, "0123456789abcdef") == "" || strings.Trim(digits, "0123456789ABCDEF") == ""
 }
 
 // shape counts the characters of a word and its pieces. A piece is a number, or letters up to the next capital after a small letter:
