@@ -40,12 +40,12 @@ func TestEntrypointWith(t *testing.T) {
 		setting setting
 		want    string
 	}{
-		{[]string{"-Xms512m", "-Xmx512m"}, setting{"-Xmx", "120m", "-Xmx120m"}, "run -Xms512m -Xmx120m main"},
-		{[]string{"--workers $((1 + 4))"}, setting{"--workers", "2", "--workers=2"}, "run --workers=2 main"},
-		{[]string{"-c shared_buffers=256MB"}, setting{"shared_buffers", "32MB", "-c shared_buffers=32MB"}, "run -c shared_buffers=32MB main"},
-		{[]string{"--maxmemory-policy noeviction"}, setting{"--maxmemory", "48mb", "--maxmemory 48mb"}, "run --maxmemory-policy noeviction --maxmemory 48mb main"},
-		{[]string{"-d memory_limit=128M"}, setting{"memory_limit", "256M", "-d memory_limit=256M"}, "run -d memory_limit=256M main"},
-		{nil, setting{"GOMEMLIMIT", "90MiB", "GOMEMLIMIT=90MiB"}, "export GOMEMLIMIT='90MiB'; run main"},
+		{[]string{"-Xms512m", "-Xmx512m"}, setting{Name: "-Xmx", Value: "120m", Argument: "-Xmx120m"}, "run -Xms512m -Xmx120m main"},
+		{[]string{"--workers $((1 + 4))"}, setting{Name: "--workers", Value: "2", Argument: "--workers=2"}, "run --workers=2 main"},
+		{[]string{"-c shared_buffers=256MB"}, setting{Name: "shared_buffers", Value: "32MB", Argument: "-c shared_buffers=32MB"}, "run -c shared_buffers=32MB main"},
+		{[]string{"--maxmemory-policy noeviction"}, setting{Name: "--maxmemory", Value: "48mb", Argument: "--maxmemory 48mb"}, "run --maxmemory-policy noeviction --maxmemory 48mb main"},
+		{[]string{"-d memory_limit=128M"}, setting{Name: "memory_limit", Value: "256M", Argument: "-d memory_limit=256M"}, "run -d memory_limit=256M main"},
+		{nil, setting{Name: "GOMEMLIMIT", Value: "90MiB", Argument: "GOMEMLIMIT=90MiB"}, "export GOMEMLIMIT='90MiB'; run main"},
 	} {
 		if got := (entrypoint{program: "run", flags: c.flags, args: "main"}).with(c.setting).String(); got != c.want {
 			t.Errorf("got %q, want %q", got, c.want)
@@ -54,7 +54,7 @@ func TestEntrypointWith(t *testing.T) {
 }
 
 func TestSettingReplacesItsLineInAFile(t *testing.T) {
-	got := configured("NAME = VALUE", "run", "[a]", "pool_size = 256M", "[b]").with(setting{"--pool-size", "128M", "--pool-size=128M"}).String()
+	got := configured("NAME = VALUE", "run", "[a]", "pool_size = 256M", "[b]").with(setting{Name: "--pool-size", Value: "128M", Argument: "--pool-size=128M"}).String()
 	if want := `printf '%s\n' '[a]' 'pool-size = 128M' '[b]' > /tmp/conf; run`; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
