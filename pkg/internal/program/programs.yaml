@@ -216,8 +216,9 @@
   versions: it rounds the buffer pool up to a multiple of 128M, and in 8.0 to a multiple of 1G above 1G
   docs: https://dev.mysql.com/doc/refman/8.4/en/innodb-parameters.html#sysvar_innodb_buffer_pool_size
   settings:
-  - {name: --innodb-buffer-pool-size, key: innodb_buffer_pool_size, role: CacheMax, atCap: Evicts, unit: 1, suffix: M, minimum: 5Mi, aliases: [--innodb_buffer_pool_size]}
-  memory: {name: --innodb-buffer-pool-size, follows: Fixed, default: 128M, share: 50, steps: [1Gi, 128Mi]}
+  - {name: --innodb-buffer-pool-size, key: innodb_buffer_pool_size, role: CacheMax, atCap: Evicts, unit: 1, suffix: M, minimum: 5Mi, steps: [1Gi, 128Mi],
+    aliases: [--innodb_buffer_pool_size]}
+  memory: {name: --innodb-buffer-pool-size, follows: Fixed, default: 128M, share: 50}
   atStart: {name: nofile, role: Connections, verified: Checked, form: Key, atCap: Waits, follows: OpenFiles, until: "8", count: 65536, how: "run 'ulimit -n VALUE' before the entrypoint"}
 
 - name: MariaDB

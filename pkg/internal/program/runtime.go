@@ -225,6 +225,8 @@ type Setting struct {
 	Words []string `json:"words"`
 	// Minimum is the smallest size with which the program starts.
 	Minimum Size `json:"minimum"`
+	// Steps are the multiples to which the program rounds a size up, largest first. Each applies to the sizes above it.
+	Steps []Size `json:"steps"`
 	// Companions name the settings that must not exceed it, or the program does not start.
 	Companions []string `json:"companions"`
 

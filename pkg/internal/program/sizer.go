@@ -2,7 +2,6 @@ package program
 
 import (
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 )
@@ -35,8 +34,6 @@ type Sizer struct {
 	Share uint64 `json:"share"`
 	// Maximum is the largest size to give it.
 	Maximum Size `json:"maximum"`
-	// Steps are the multiples to which the program rounds a size up, largest first. It is given a multiple of the first that fits.
-	Steps []Size `json:"steps"`
 	// ZeroIsUnlimited is set if the value 0 removes the cap.
 	ZeroIsUnlimited bool `json:"zeroIsUnlimited"`
 	// Each is the memory for one of what it counts, such as a connection.
@@ -65,10 +62,7 @@ func (s Sizer) Amount(runtime Name, limit uint64) uint64 {
 	case bytes >= 64*mib:
 		bytes &^= 8*mib - 1
 	}
-	if i := slices.IndexFunc(s.Steps, func(step Size) bool { return uint64(step) <= bytes }); i >= 0 {
-		bytes -= bytes % uint64(s.Steps[i])
-	}
-	if bytes &^= mib - 1; s.Unit == 0 || bytes < uint64(s.Minimum) {
+	if bytes = s.RoundDown(bytes) &^ (mib - 1); s.Unit == 0 || bytes < uint64(s.Minimum) {
 		return 0
 	}
 	return bytes
@@ -107,6 +101,16 @@ func (s Sizer) FixedSize() uint64 {
 		return f.Bytes
 	}
 	return 0
+}
+
+// RoundDown is the nearest size that the program does not round up.
+func (s Setting) RoundDown(bytes uint64) uint64 {
+	for _, step := range s.Steps {
+		if bytes >= uint64(step) {
+			return bytes - bytes%uint64(step)
+		}
+	}
+	return bytes
 }
 
 // Spell writes a size or a count as the setting takes it.

@@ -127,7 +127,12 @@ func cacheTooLarge(u full) (cause, bool) {
 		return why, true
 	}
 	why.arithmetic = fmt.Sprintf("50%% of %s = %s", memsize.Text(u.limit), memsize.Text(fits))
-	why.remedies = memsize.Choice{Edit: setting.Set(u.Profile, setting.Sized(flag.Setting, fits)), Goal: "Give the cache half of the limit.",
+	goal := "Give the cache half of the limit."
+	if rounded := flag.RoundDown(fits); rounded < fits {
+		fits, goal = rounded, "Give the cache at most half of the limit."
+		why.arithmetic += fmt.Sprintf(", which the program would round up; the next lower size is %s", memsize.Text(fits))
+	}
+	why.remedies = memsize.Choice{Edit: setting.Set(u.Profile, setting.Sized(flag.Setting, fits)), Goal: goal,
 		Leads: u.AtCap(flag.Setting).KeepsServing(), Need: needOfCache(flag.Bytes), If: "To keep its size"}.Remedies(u.Profile)
 	return why, true
 }

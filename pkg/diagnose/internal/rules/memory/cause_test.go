@@ -9,6 +9,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
@@ -334,5 +335,20 @@ func TestOtherPodsOfTheWorkloadAreCounted(t *testing.T) {
 	diagnosis.CountOtherFailures(facts.NewPod(facts.NewNode(b.Open(), b.Node, time.Time{}), b.Pod()), &got)
 	if counts := regexp.MustCompile(`\d+`).FindAllString(got.Summary, -1); !slices.Equal(counts, []string{"2", "1"}) {
 		t.Errorf("%q, want 2 killed and 1 evicted", got.Summary)
+	}
+}
+
+// MySQL would round half of 600Mi up to 384M.
+func TestCacheIsNotRoundedUp(t *testing.T) {
+	b := leakAfterKill(t)
+	b.Container("app").Resources.Limits[corev1.ResourceMemory] = resource.MustParse("600Mi")
+	b.Put("app", "memory.max", "629145600")
+	bundletest.InOrder(inKernelLog(`196608kB`, "614400kB"), runs(bundletest.Process{Name: "mysqld", AnonMiB: 550}), args("--innodb-buffer-pool-size=1G"))(b)
+	list := findings(b, false)
+	if len(list) == 0 {
+		t.Fatal("no finding")
+	}
+	if got, want := changes(list[0]), "--innodb-buffer-pool-size=256M"; got != want {
+		t.Errorf("the fix sets %q, want %q", got, want)
 	}
 }
