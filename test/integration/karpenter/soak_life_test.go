@@ -91,7 +91,7 @@ func (l *life) begin(ctx context.Context, t *testing.T) {
 	for _, pool := range []string{healthyPool, pdbPool, pinnedPool} {
 		l.patch(ctx, t, nodePools, pool, `{"spec":{"disruption":{"budgets":[{"nodes":"10%"}]}}}`)
 	}
-	l.until(ctx, t, "the first OOM kill", time.Minute, func() bool {
+	l.until(ctx, t, "the first OOM kill", 3*time.Minute, func() bool {
 		return slices.ContainsFunc(l.list(ctx, t, pods), wasKilled)
 	})
 }

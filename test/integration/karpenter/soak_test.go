@@ -90,8 +90,7 @@ type soak struct {
 func TestSoak(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), *soakFor+10*time.Minute)
 	defer cancel()
-	// On a loaded machine kwok renews leases late, which would make healthy nodes NotReady.
-	c := startWith(ctx, t, "soak-stages.yaml", plane.WithControllerFlags("--node-monitor-grace-period=1h", "--node-startup-grace-period=1h"))
+	c := startWith(ctx, t, "soak-stages.yaml", plane.WithoutHeartbeats())
 	s := &soak{life: life{cluster: c}, poolOf: map[string]string{}, consolidated: map[string]time.Time{}, drifted: map[string]bool{}}
 	scores := []*score{newScore("plugin", s.plugin)}
 	if *baseline != "" {

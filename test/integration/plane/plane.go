@@ -30,12 +30,14 @@ type Plane struct {
 
 	authorization   string // the API server's flag
 	controllerFlags []string
+	kwokFlags       []string
 }
 
-// WithControllerFlags passes more flags to the controller manager.
-func WithControllerFlags(flags ...string) Option {
+// WithoutHeartbeats keeps nodes Ready without leases. On a loaded machine kwok renews them late, and its retries delay all its other work.
+func WithoutHeartbeats() Option {
 	return func(p *Plane) error {
-		p.controllerFlags = append(p.controllerFlags, flags...)
+		p.controllerFlags = []string{"--node-monitor-grace-period=24h", "--node-startup-grace-period=24h"}
+		p.kwokFlags = []string{"--node-lease-duration-seconds=0"}
 		return nil
 	}
 }
@@ -323,8 +325,8 @@ func (p *Plane) StartKwok(stages string) error {
 	if err != nil {
 		return err
 	}
-	return p.launchClient("kwok", "--kubeconfig="+config, "--config="+stages, "--manage-all-nodes", "--node-lease-duration-seconds=40",
-		"--node-ip=127.0.0.1", "--server-address=127.0.0.1:"+p.ports["kwok"])
+	return p.launchClient("kwok", append([]string{"--kubeconfig=" + config, "--config=" + stages, "--manage-all-nodes", "--node-lease-duration-seconds=40",
+		"--node-ip=127.0.0.1", "--server-address=127.0.0.1:" + p.ports["kwok"]}, p.kwokFlags...)...)
 }
 
 // call sends a request without a body as an administrator.
