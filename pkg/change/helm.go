@@ -13,8 +13,13 @@ func HelmValues(release, namespace string, into Steps) Steps {
 
 // HelmUpgrade adds a file to a release's values. The user fills in CHART, which a release does not record, and INSTALLED if the
 // version is not known. Without --version, Helm would also upgrade the chart.
-func HelmUpgrade(release, namespace, version, file string) Steps {
-	return Run(Modifies, "helm", "upgrade", cmp.Or(release, "RELEASE"), "CHART", "--version", cmp.Or(version, "INSTALLED"), "-n", namespace, "--reuse-values", "-f", file)
+// removes is set if the file has a null, for which --reuse-values would render the old value once more.
+func HelmUpgrade(release, namespace, version, file string, removes bool) Steps {
+	reuse := "--reuse-values"
+	if removes {
+		reuse = "--reset-then-reuse-values"
+	}
+	return Run(Modifies, "helm", "upgrade", cmp.Or(release, "RELEASE"), "CHART", "--version", cmp.Or(version, "INSTALLED"), "-n", namespace, reuse, "-f", file)
 }
 
 // ValuesYAML is a tree as a values file, "" if it is empty.

@@ -21,6 +21,12 @@ var namespaces = []Recording{
 			{"shop", "storefront", "unchanged, and not watched: too early to tell"},
 		},
 	},
+	{
+		Name:        "helm",
+		About:       "a Helm release with its values, on a real control plane; the kill is simulated",
+		Node:        "shop",
+		Deployments: []Deployment{{"shop", "store-api", "OOMKilled; the fix is a key of the values"}},
+	},
 }
 
 var recordings = []Recording{

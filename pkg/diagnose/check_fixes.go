@@ -51,7 +51,7 @@ func settleFixes(s *snapshot.Snapshot, findings []report.Finding) {
 			r.Undo, r.Cautions = fix.NewUndoer(before).Undo(r.Steps, r.Cautions)
 			r.Undo = fix.UndoSettings(r.Undo, r.Settings)
 			if r.Undo != nil && r.Values != nil {
-				r.Undo.Values = r.Values.Undo
+				r.Undo.Values, r.Undo.Condition = r.Values.Undo, check.Sentences(r.Undo.Condition, r.Values.UndoCondition)
 			}
 			if r.Changes == nil {
 				r.Changes = fix.Changes(before, findings[i].Subject, r)

@@ -13,7 +13,7 @@ func UndoText(u *report.Undo) (sentences, script string) {
 		return "", ""
 	}
 	if u.Values != "" {
-		return strings.Join(strings.Fields("Apply these values in the same way. "+u.Manual+" "+u.Irreversible), " "), strings.TrimSuffix(u.Values, "\n")
+		return strings.Join(strings.Fields("Apply these values. "+u.Condition+" "+u.Manual+" "+u.Irreversible), " "), strings.TrimSuffix(u.Values, "\n")
 	}
 	var lines []string
 	if u.Command != "" {

@@ -15,6 +15,8 @@ type Values struct {
 	// YAML is a values file with the change, and Undo one that reverts it. Both are absent unless the keys are certain.
 	YAML string `json:"yaml,omitempty"`
 	Undo string `json:"undo,omitempty"`
+	// UndoCondition says how to apply Undo, if not as YAML is applied.
+	UndoCondition string `json:"-"`
 	// Manual are the changes that YAML lacks, because the values around them were not kept.
 	Manual []string `json:"manual,omitempty"`
 }

@@ -35,7 +35,8 @@ func moduleFile(t *testing.T, module, sum, file string) string {
 
 func (l terminal) installCRD(t *testing.T, file string) {
 	t.Helper()
-	l.must(t, "kubectl create -f '"+file+"' && kubectl wait --for=condition=Established -f '"+file+"'")
+	// kubectl wait fails while the new object has no conditions.
+	l.must(t, "kubectl create -f '"+file+"' && until kubectl wait --for=condition=Established -f '"+file+"'; do :; done")
 }
 
 // TestInlineValues edits a real Application and HelmRelease as the fix says. No controller runs: the test renders their values with Helm.
@@ -83,7 +84,7 @@ func TestInlineValues(t *testing.T) {
 			sync()
 			explain := "kubectl noderes explain pod " + h.killedPod(t, namespace, "api") + " -n " + namespace + " --access=api"
 			before, fix := h.containers(t, namespace), l.fixOf(t, explain+" --save-bundle bundle.tar.gz")
-			if t.Log(l.output(t, explain)); fix.Values.Field != c.field || fix.Command+fix.lastCommand() != "" {
+			if t.Log(l.withoutSecret(t, explain)); fix.Values.Field != c.field || fix.Command+fix.lastCommand() != "" {
 				t.Fatalf("%+v, want the field %s and no command", fix, c.field)
 			}
 			l.wantNoSecretIn(t, "bundle.tar.gz")
@@ -111,14 +112,14 @@ func TestOperatorPatch(t *testing.T) {
 	const block = `{requests: {cpu: 100m}, limits: {memory: 256Mi}}`
 	l.write(t, "object.yaml", "---\n{apiVersion: monitoring.coreos.com/v1, kind: Prometheus, metadata: {name: main}, spec: {externalLabels: {token: "+plantedSecret+"}, resources: "+block+"}}")
 	l.must(t, kubectl+"apply -f object.yaml")
-	get := func(path string) string { return l.output(t, kubectl+"get prometheus main -o jsonpath={"+path+"}") }
+	get := func(path string) string { return l.withoutSecret(t, kubectl+"get prometheus main -o jsonpath={"+path+"}") }
 	owner := "ownerReferences: [{apiVersion: monitoring.coreos.com/v1, kind: Prometheus, name: main, controller: true, uid: " + get(".metadata.uid") + "}],"
 	l.write(t, "set.yaml", "---\n"+strings.ReplaceAll(apps("StatefulSet", owner, "", block), "NAMESPACE", "monitoring"))
 	l.must(t, kubectl+"create -f set.yaml")
 
 	explain := "kubectl noderes explain pod " + h.killedPod(t, "monitoring", "web") + " -n monitoring --access=api"
 	before, fix := get(".spec.resources"), l.fixOf(t, explain+" --save-bundle bundle.tar.gz")
-	if t.Log(l.output(t, explain)); !slices.Equal(fix.Values.Keys, []string{"spec.resources"}) || fix.Verify == "" {
+	if t.Log(l.withoutSecret(t, explain)); !slices.Equal(fix.Values.Keys, []string{"spec.resources"}) || fix.Verify == "" {
 		t.Fatalf("%+v", fix)
 	}
 	l.wantNoSecretIn(t, "bundle.tar.gz")
@@ -149,7 +150,7 @@ func TestKustomizePatch(t *testing.T) {
 			if fix := l.fixOf(t, explain); fix.Command != "" || !strings.Contains(fix.Steps[0].Manual, "Kustomize") {
 				t.Errorf("%+v", fix)
 			}
-			l.output(t, explain+" -o patch >fix.yaml")
+			l.withoutSecret(t, explain+" -o patch >fix.yaml")
 			l.write(t, "kustomization.yaml", c.overlay+"resources: [web.yaml]\npatches: ["+c.patch+"]")
 			l.must(t, apply)
 			wantOnlyRaised(t, "web", before, h.containers(t, namespace))

@@ -24,7 +24,7 @@ const plantedSecret = "planted-7f3a9c"
 type managedFix struct {
 	Command, Verify string
 	Steps           []struct{ Manual, Command string }
-	Undo            struct{ Command string }
+	Undo            struct{ Command, Condition string }
 	Values          struct {
 		Release, Field, YAML, Undo string
 		Keys                       []string
@@ -41,7 +41,8 @@ func (f managedFix) lastCommand() (command string) {
 	return command
 }
 
-func (l terminal) output(t *testing.T, command string) string {
+// withoutSecret runs a command and returns its standard output. It fails if the command prints the planted secret.
+func (l terminal) withoutSecret(t *testing.T, command string) string {
 	t.Helper()
 	out, err := l.run(t.Context(), command+" 2>stderr")
 	if errs, _ := os.ReadFile(filepath.Join(l.dir, "stderr")); err != nil || strings.Contains(out+string(errs), plantedSecret) {
@@ -52,7 +53,7 @@ func (l terminal) output(t *testing.T, command string) string {
 
 func (l terminal) fixOf(t *testing.T, command string) managedFix {
 	t.Helper()
-	return mustJSON[struct{ Answer struct{ Fix managedFix } }](t, []byte(l.output(t, command+" -o json"))).Answer.Fix
+	return mustJSON[struct{ Answer struct{ Fix managedFix } }](t, []byte(l.withoutSecret(t, command+" -o json"))).Answer.Fix
 }
 
 func (l terminal) write(t *testing.T, name, text string) {
@@ -151,11 +152,11 @@ func TestHelm(t *testing.T) {
 			}
 			l.wantNoSecretIn(t, "bundle.tar.gz")
 			if *helmRecording != "" && namespace == "shop" {
-				l.output(t, pipeline+" --save-bundle '"+*helmRecording+"'")
+				l.withoutSecret(t, pipeline+" --save-bundle '"+*helmRecording+"'")
 			}
-			t.Log(l.output(t, pipeline))
+			t.Log(l.withoutSecret(t, pipeline))
 
-			l.output(t, pipeline+" -o values >fix.yaml")
+			l.withoutSecret(t, pipeline+" -o values >fix.yaml")
 			l.must(t, fix.lastCommand())
 			wantOnlyRaised(t, deployment, before, h.containers(t, namespace))
 			if after := h.containers(t, namespace)[deployment]; !slices.Equal(after.Env, before[deployment].Env) {
@@ -168,7 +169,11 @@ func TestHelm(t *testing.T) {
 			}
 
 			l.write(t, "fix.yaml", fix.Values.Undo)
-			l.must(t, fix.lastCommand())
+			undo := fix.lastCommand()
+			if strings.Contains(fix.Undo.Condition, "--reset-then-reuse-values") {
+				undo = strings.Replace(undo, "--reuse-values", "--reset-then-reuse-values", 1)
+			}
+			l.must(t, undo)
 			if restored := h.containers(t, namespace); !equality.Semantic.DeepEqual(restored, before) {
 				t.Errorf("after the undo\n%s%v\nwant\n%v", fix.Values.Undo, restored[deployment].Resources, before[deployment].Resources)
 			}

@@ -212,3 +212,13 @@ func scalar(value any) (string, bool) {
 	}
 	return "", false
 }
+
+// HasNull reports whether merging a tree removes a key.
+func HasNull(tree Tree) bool {
+	for _, value := range tree {
+		if below, _ := value.(Tree); value == nil || HasNull(below) {
+			return true
+		}
+	}
+	return false
+}

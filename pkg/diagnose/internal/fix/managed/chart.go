@@ -177,7 +177,7 @@ func (c *chart) applying() change.Steps {
 	if version == "" {
 		fill += ", and INSTALLED its version in helm list"
 	}
-	return change.ByHand("Add it to your own values file too, and upgrade. " + fill + ":").Showing(change.HelmUpgrade(release, namespace, version, fixFile))
+	return change.ByHand("Add it to your own values file too, and upgrade. " + fill + ":").Showing(change.HelmUpgrade(release, namespace, version, fixFile, values.HasNull(c.set)))
 }
 
 // version is the installed version of the chart. It is "" if the object's label may be that of a subchart.
@@ -201,6 +201,9 @@ func (c *chart) result() report.Values {
 	}
 	if v.Manual = c.manual; c.object.deployer != nil && c.object.deployer.Unread == "" {
 		v.Object = &c.object.deployer.Object
+	}
+	if c.byHelm() && values.HasNull(c.undo) {
+		v.UndoCondition = "Use --reset-then-reuse-values, because --reuse-values ignores a null."
 	}
 	v.Field = c.inlineField().String()
 	return v

@@ -110,6 +110,7 @@ func asJSON(text string) string {
 func routeCases() []routeCase {
 	heap := []corev1.EnvVar{{Name: "JAVA_TOOL_OPTIONS", Value: "-Xms600m -Xmx600m"}}
 	const upgrade = "helm upgrade shop CHART --version 1.2.3+b4 -n prod --reuse-values -f fix.yaml"
+	removing := strings.Replace(upgrade, "--reuse", "--reset-then-reuse", 1)
 	const initContainer = "{name: copy, resources: " + block + "}"
 	budget := report.Remedy{Steps: change.MergePatch(change.PodDisruptionBudget("ns", "shop-web"), json.RawMessage(`{"spec":{"minAvailable":null,"maxUnavailable":1}}`)).InSource()}
 	return []routeCase{
@@ -125,7 +126,7 @@ func routeCases() []routeCase {
 		{name: "a shared key", metadata: byHelm, init: initContainer, values: "resources: BLOCK", keys: "resources", yaml: `{"resources":` + raised + `}`, aid: upgrade, warns: "container copy"},
 		{name: "a shared key is not lowered", metadata: byHelm, init: initContainer, values: "resources: BLOCK", remedy: editing(change.Resources{Own: memory("64Mi")}), keys: "resources", manual: "container copy"},
 		{name: "a removed limit", metadata: byHelm, values: "resources: BLOCK", remedy: editing(change.Resources{NoLimit: "memory"}), keys: "resources",
-			yaml: `{"resources":{"limits":{"memory":null},"requests":{"cpu":"100m"}}}`, aid: upgrade},
+			yaml: `{"resources":{"limits":{"memory":null},"requests":{"cpu":"100m"}}}`, aid: removing},
 
 		{name: "a setting keeps its neighbours", metadata: byHelm, values: "javaOpts: -XX:+UseG1GC -Xms1g -Xmx1g -Xss1m", remedy: editing(change.Resources{Env: heap}), keys: "javaOpts",
 			yaml: `{"javaOpts":"-XX:+UseG1GC -Xms600m -Xmx600m -Xss1m"}`, undo: `{"javaOpts":"-XX:+UseG1GC -Xms1g -Xmx1g -Xss1m"}`, aid: upgrade},
@@ -141,7 +142,7 @@ func routeCases() []routeCase {
 
 		{name: "replicas", metadata: byHelm, values: "web: {replicaCount: 1}", remedy: report.Remedy{Steps: change.Scale(web, 2).InSource()}, keys: "web.replicaCount", yaml: `{"web":{"replicaCount":2}}`, aid: upgrade},
 		{name: "a budget", metadata: byHelm, values: "web: {pdb: {minAvailable: 1, maxUnavailable: ''}}", remedy: budget, keys: "web.pdb.minAvailable",
-			yaml: `{"web":{"pdb":{"maxUnavailable":1,"minAvailable":null}}}`, undo: `{"web":{"pdb":{"maxUnavailable":null,"minAvailable":1}}}`, aid: upgrade},
+			yaml: `{"web":{"pdb":{"maxUnavailable":1,"minAvailable":null}}}`, undo: `{"web":{"pdb":{"maxUnavailable":null,"minAvailable":1}}}`, aid: removing},
 		{name: "a budget without the other key", metadata: byHelm, values: "web: {pdb: {minAvailable: 1}}", remedy: budget, keys: "web.pdb.minAvailable", manual: "web.pdb.minAvailable"},
 		{name: "an annotation", metadata: byHelm, values: "{podAnnotations: {}, web: {podAnnotations: {a: b}}}", keys: "web.podAnnotations", aid: upgrade,
 			remedy: report.Remedy{Steps: change.MergePatch(web, change.Field("true", "spec", "template", "metadata", "annotations", "safe")).InSource()}, yaml: `{"web":{"podAnnotations":{"safe":"true"}}}`},
