@@ -43,7 +43,7 @@ CLI := github.com/noderes/kubectl-noderes/pkg/cli
 LDFLAGS := -s -w -X $(CLI).version=$(VERSION) -X $(CLI).commit=$(COMMIT) -X $(CLI).date=$(DATE)
 
 .DEFAULT_GOAL := build
-.PHONY: demo build test conformance conformance-build conformance-all conformance-karpenter conformance-karpenter-build conformance-plan bench-karpenter integration integration-build integration-karpenter integration-karpenter-build soak integration-history integration-history-build integration-victoria e2e e2e-build e2e-programs programs-test programs-test-build page-test page-test-build lint fmt vet staticcheck golangci-lint bench bench-reader bench-growth bench-plan bench-from bench-scale fuzz update-golden generate record-demo dist publish krew krew-test check-api check-workflows bench-startup sweeps race clean
+.PHONY: demo build test conformance conformance-build conformance-all conformance-karpenter conformance-karpenter-build conformance-plan bench-karpenter integration integration-build integration-karpenter integration-karpenter-build soak integration-history integration-history-build integration-victoria e2e e2e-build e2e-programs programs-test programs-test-build page-test page-test-build lint fmt vet staticcheck golangci-lint bench bench-reader bench-growth bench-plan bench-from bench-scale fuzz update-golden generate record-demo record-helm dist publish krew krew-test check-api check-workflows bench-startup sweeps race clean
 
 ## demo: build, then explain two recorded Deployments, verify a fix, and explain a rejected pod and a NodePool
 demo:
@@ -245,6 +245,12 @@ generate:
 ## record-demo: record demo/shop and demo/shop-fixed on the node of e2e-programs: about 10 minutes; then run update-golden
 record-demo:
 	cd test/integration && $(GO) run ./programs -demo '$(abspath pkg/demo)' -bundles '$(abspath $(BUNDLES))'
+
+## record-helm: record demo/helm on the control plane of the integration tests; then run update-golden
+record-helm:
+	dir=$$(mktemp -d) && trap 'rm -r "$$dir"' EXIT && mkdir "$$dir/bundle" && \
+		(cd test/integration && $(GO) test -count=1 -run TestHelm/shop . -helm-recording "$$dir/helm.tar.gz") && \
+		tar -xzf "$$dir/helm.tar.gz" -C "$$dir/bundle" && $(GO) run ./pkg/demo/internal/trim -whole -o pkg/demo/helm.packed "$$dir/bundle"
 
 ## dist: archives with license notices, SBOMs, checksums and the krew manifest; ONLY=linux/amd64,... limits the platforms
 dist:
