@@ -144,7 +144,8 @@ func (in intent) remedy() report.Remedy {
 	p := in.plan()
 	r := p.remedy()
 	r.Intent, r.Short = &in, in.shortFix(p)
-	if describedInWords := len(p.steps) == 0 && (p.delivery == unknownDelivery || !p.applies.Empty()); describedInWords && !in.want.Empty() {
+	describedInWords := len(p.steps) == 0 && (p.delivery == unknownDelivery || !p.applies.Empty())
+	if describedInWords && !in.want.Empty() && in.pod.VirtualMachine() == "" { // KubeVirt computes the pod's values from others
 		r.Changes = in.changesOfPod()
 	}
 	return r
