@@ -138,7 +138,7 @@ func (o *ExplainNodeOptions) Run(ctx context.Context) error {
 	}
 	o.cluster.answerFirst, o.cluster.spareTimers = true, o.onlyLooks()
 	options := diagnose.Options{At: o.at, Set: o.settings, Shrink: o.karpenter.options()}
-	return o.explain(ctx, report.NodeReport, o.names, collect.Request{Nodes: o.names, Removal: collect.WholeCluster}, func(s *snapshot.Snapshot, name string) (report.Report, error) {
+	return o.explain(ctx, report.NodeReport, o.names, collect.Request{Nodes: o.names, Removal: collect.WholeCluster, Plan: true}, func(s *snapshot.Snapshot, name string) (report.Report, error) {
 		if options.Removal == nil {
 			options.Removal = diagnose.ReadRemoval(s, options)
 		}

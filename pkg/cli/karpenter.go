@@ -86,13 +86,24 @@ func (o *karpenterOptions) validate() error {
 	return nil
 }
 
-// autoscalerWords splits a command line, or NAME=VALUE pairs as providers list them.
+// az aks show prints the autoscaler profile as JSON, with keys such as skipNodesWithLocalStorage.
+var (
+	jsonField = regexp.MustCompile(`"(\w+)":\s*"?([^",\s}]*)"?`)
+	wordStart = regexp.MustCompile(`([a-z])([A-Z])`)
+)
+
+// autoscalerWords splits a command line, or NAME=VALUE pairs or a JSON object as providers list them.
 func (o *karpenterOptions) autoscalerWords() []string {
-	words := strings.FieldsFunc(o.autoscalerArgs, func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
-	for i, word := range words {
-		if strings.Contains(word, "=") && !strings.HasPrefix(word, "-") {
-			words[i] = "--" + word
+	text := jsonField.ReplaceAllString(o.autoscalerArgs, "$1=$2")
+	var words []string
+	for _, word := range strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(",{}", r) || unicode.IsSpace(r) }) {
+		if name, value, paired := strings.Cut(word, "="); paired && !strings.HasPrefix(word, "-") {
+			if value == "null" {
+				continue
+			}
+			word = "--" + strings.ToLower(wordStart.ReplaceAllString(name, "$1-$2")) + "=" + value
 		}
+		words = append(words, word)
 	}
 	return words
 }

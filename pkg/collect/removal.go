@@ -217,15 +217,16 @@ func (c *collector) eventsOf(ctx context.Context, path, selector, right string) 
 	}
 }
 
-// autoscaler reads the Cluster Autoscaler's status, and says whether it has one.
+// autoscaler reads the Cluster Autoscaler's status, and reports whether it has one or holds a lease.
 // It is the only ConfigMap that is ever read. It stands where the autoscaler keeps
 // its lease, which charts and OpenShift have in a namespace of their own.
 func (c *collector) autoscaler(ctx context.Context) bool {
 	namespace := autoscalerNamespace
 	data, err := c.statusIn(ctx, namespace)
+	leased := ""
 	if hasStatus(err, http.StatusNotFound) {
-		if other := c.leasedIn(ctx); other != "" {
-			namespace = other
+		if leased = c.leasedIn(ctx); leased != "" && leased != namespace {
+			namespace = leased
 			data, err = c.statusIn(ctx, namespace)
 		}
 	}
@@ -240,7 +241,7 @@ func (c *collector) autoscaler(ctx context.Context) bool {
 	default:
 		c.gap(statusFile, err, "get configmaps/"+autoscalerStatus+" in namespace "+namespace)
 	}
-	return false
+	return leased != "" // --write-status-configmap=false leaves only its arguments and events
 }
 
 // statusIn is the status as a bundle has it: its text, or a ConfigMap with nothing else
@@ -275,12 +276,13 @@ func (c *collector) leasedIn(ctx context.Context) string {
 	if json.Unmarshal(data, &leases) != nil {
 		return ""
 	}
+	namespace := ""
 	for _, l := range leases.Items {
-		if l.Metadata.Name == autoscalerSource && l.Metadata.Namespace != autoscalerNamespace {
-			return l.Metadata.Namespace
+		if l.Metadata.Name == autoscalerSource && (namespace == "" || namespace == autoscalerNamespace) {
+			namespace = l.Metadata.Namespace
 		}
 	}
-	return ""
+	return namespace
 }
 
 func statusOf(configMap []byte) (string, error) {

@@ -23,7 +23,7 @@ var (
 		flag: whenUsed(`^(aws-feature-gates|legacy-node-repair|feature-gates|preference-policy|min-values-policy|batch-(max|idle)-duration|ignore-dra-requests|disable-cluster-state-observability|disable-leader-election|metrics-port)$`),
 	}
 	autoscalerSettings = &settings{
-		flag: whenUsed(`^(scale-down-|skip-nodes-|ignore-(daemonsets|mirror-pods)-utilization|blocking-system-pod-|expendable-pods-|max-|min-replica-count|(cores|memory|gpu)-total$|enable-dynamic-resource-allocation$|ok-total-unready-|unremovable-node-|scan-interval|status-config-map-name|write-status-configmap|new-pod-scale-up-delay|node-deletion-|daemonset-eviction-|force-ds|balance-similar-node-groups$|cloud-provider$)`),
+		flag: whenUsed(`^(scale-down-|skip-nodes-|ignore-(daemonsets|mirror-pods)-utilization|blocking-system-pod-|expendable-pods-|max-|min-replica-count|(cores|memory|gpu)-total$|enable-dynamic-resource-allocation$|ok-total-unready-|unremovable-node-|scan-interval|status-config-map-name|write-status-configmap|new-pod-scale-up-delay|node-deletion-|daemonset-eviction-|force-ds|balance-similar-node-groups$|cloud-provider$|nodes$)`),
 	}
 	settingValue = whenUsed(`^[A-Za-z0-9_.:,=%-]{0,400}$`)
 	// schedulerValue is YAML of topology spread constraints.

@@ -10,18 +10,40 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// tryForNode checks the fixes of findings[i]. If they leave the node blocked, it adds the fix that lifts all blockers together.
+// tryForNode checks the fixes of findings[i]. If they leave the node blocked, it adds the fix that lifts all blockers together, or else
+// the plan's path to the node.
 func (r *Removal) tryForNode(about report.Subject, v *report.NodeVerdict, findings []report.Finding, i int) {
 	r.checkFix(about, &findings[i], true, nil)
-	switch f := findings[i]; {
-	case v == nil || !scaledown.Blocks(f) || frees(f):
-	case v.Verdict == report.FateBlocked && !isNeed(f):
+	if v == nil || !scaledown.Blocks(findings[i]) {
+		return
+	}
+	if !frees(findings[i]) && v.Verdict == report.FateBlocked && !isNeed(findings[i]) {
 		r.liftAll(about, findings, i)
-	case v.Verdict == report.FateNeeded && isNeed(f) && r.Managed(about.Name):
-		if step := r.advisor.Freeing(about.Name); step != nil {
+	}
+	switch stays := v.Verdict == report.FateBlocked || v.Verdict == report.FateNeeded; {
+	case !scaledown.Consolidates(findings): // drift or a drain removes it, whatever that saves
+	case frees(findings[i]):
+		r.noteShrinksAnyway(&findings[i])
+	case stays:
+		if step := r.advisor.PathTo(about.Name, r.poolOf(about.Name)); step != nil {
 			putFirst(&findings[i], r.checked(step))
 		}
 	}
+}
+
+// noteShrinksAnyway withdraws the saving of a fix that only changes which node goes.
+func (r *Removal) noteShrinksAnyway(f *report.Finding) {
+	i := slices.IndexFunc(f.Remedies, func(remedy report.Remedy) bool { return remedy.Check == check.ShownCheck(*f) })
+	edits := f.Remedies[i].Steps.Edits()
+	others := r.advisor.Instead(edits)
+	if len(others) == 0 {
+		return
+	}
+	c := *f.Remedies[i].Check
+	c.ShrinksAnyway, c.HourlySaving = true, nil
+	c.Detail = r.simulated(edits, time.Time{}) + "the node can then be removed, but the pool shrinks as much without this change, by removing " + scaledown.Some(others) + "."
+	f.Remedies = slices.Clone(f.Remedies)
+	f.Remedies[i].Check = &c
 }
 
 // frees reports whether the fix of a finding frees a node in the simulation.

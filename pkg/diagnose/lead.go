@@ -213,6 +213,9 @@ func poolTiers(r check.Ranking, kind report.Kind, about report.Subject, pool Poo
 func faultTiers(r check.Ranking, kind report.Kind) []check.Tier {
 	open := slices.ContainsFunc(r.Findings, func(f report.Finding) bool { return f.Code.Role() == report.RoleHealthy })
 	tiers := r.Each(func(f report.Finding) check.Tier {
+		if kind == report.BudgetReport && f.Code.Has(report.Decisive) {
+			return tierProblem - 1 // what happened inside a window is why people ask
+		}
 		if tier, ok := problemTier(f); ok {
 			return tier
 		}

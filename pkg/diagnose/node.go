@@ -68,6 +68,7 @@ func Node(s *snapshot.Snapshot, name string, o Options) (report.Report, error) {
 		if verdict() != nil {
 			foldBlockers(removal.blockers(name, findings), findings, lead, d)
 			removal.withholdFutileFix(name, findings, d)
+			removal.nameKeepers(*verdict(), d)
 		}
 		placed = managers.Of(n).Placement(n.Pods)
 		gaps = n.Gaps.List() // what the rules of its pods lack is no gap of this report

@@ -136,11 +136,20 @@ func (r *Removal) poolQuestion(s *snapshot.Snapshot, kind report.Kind, name stri
 					findings[i].Repeats = f.Repeats || f.Code.Role() == report.RoleHealthy
 				}
 			}
+			if kind == report.BudgetReport && d.Code.Has(report.Decisive) {
+				for i, f := range findings { // advice to shorten the window would contradict the answer
+					findings[i].Repeats = f.Repeats || f.Code.Has(report.Liftable)
+				}
+			}
+			if pool.Recent.Text != "" && !d.Code.Has(report.Churn|report.Decisive) {
+				addFigure(d, pool.Recent)
+			}
 			if node := d.Subject; node.Kind == "Node" && (!byKarpenter || pool.Summary != nil && scaledown.AboutSize(d.Finding)) {
 				r.withholdFutileFix(node.Name, r.Node(node.Name), d)
 			}
 			if pool.Summary != nil {
 				describePool(title, pool.Summary, findings, lead, d)
+				r.namePoolKeepers(pool.Summary, findings[lead], d)
 				if scaledown.NeededNodes(pool.Summary) > 0 && len(d.Figures) < report.MaxFigures && !d.Code.Has(report.Churn) {
 					d.Figures = append(d.Figures, plan.IdleFigures(r.Cluster, name)...)
 				}

@@ -25,6 +25,9 @@ func describePool(about string, pool *report.PoolSummary, findings []report.Find
 	case f.Code.Has(report.Need) && scaledown.NeededNodes(pool) > 0:
 		needed := scaledown.NeededNodes(pool)
 		headline, out.Figures = of(needed)+check.Verb(needed, " is", " are")+" needed with current requests and settings", nil
+		if f.Subject.Kind == "Node" && mayFreeNodes(out.Remedies) {
+			out.Figures = slices.DeleteFunc(slices.Clone(f.Figures), func(row report.Figure) bool { return !report.FigureCause.Is(row) })
+		}
 		if !mayFreeNodes(out.Remedies) {
 			out.Remedies = []report.Remedy{{Summary: "No change is needed, unless the pods can run with lower requests or fewer scheduling constraints."}}
 		}
@@ -94,5 +97,9 @@ func turnoverNote(t *report.Turnover) string {
 	case t.Source == turnover.FromEvents:
 		return "Nodes disrupted recently, by reason: " + scaledown.Disruptions(t.Nodes) + "."
 	}
-	return fmt.Sprintf("Disrupted in %s: %s. Turnover is not high.", scaledown.Span(t.Until.Sub(t.From.Time)), cmp.Or(scaledown.Disruptions(t.Nodes), "no nodes"))
+	uncounted := ""
+	if t.Nodes[turnover.Empty] > 0 {
+		uncounted = " Empty nodes count only if the last hour's events show launches after them."
+	}
+	return fmt.Sprintf("Disrupted in %s: %s. Turnover is not high.%s", scaledown.Span(t.Until.Sub(t.From.Time)), cmp.Or(scaledown.Disruptions(t.Nodes), "no nodes"), uncounted)
 }

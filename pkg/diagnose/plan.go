@@ -59,8 +59,8 @@ func Plan(s *snapshot.Snapshot, p PlanOptions, o Options) (report.Report, error)
 	if err != nil {
 		return report.Report{}, err
 	}
-	for _, name := range c.NodePools() {
-		if (len(asked) == 0 || slices.Contains(asked, name)) && scaledown.Churns(c.Cluster, name) {
+	for _, name := range pools {
+		if (len(asked) == 0 || slices.Contains(p.NodePools, name)) && scaledown.Churns(c.Cluster, name) {
 			made.Turnover = append(made.Turnover, scaledown.TurnoverOf(c.Cluster, name).Turnover)
 		}
 	}

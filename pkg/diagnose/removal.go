@@ -79,7 +79,7 @@ func (r *Removal) node(name string) []report.Finding {
 func (r *Removal) toWriters(findings []report.Finding) []report.Finding {
 	for i := range findings {
 		f := &findings[i]
-		f.Remedies = slices.Clone(f.Remedies) // findings can share them
+		f.Remedies = scaledown.WithoutAddonEdits(r.Cluster, f.Remedies) // a copy: findings can share them
 		for j, remedy := range f.Remedies {
 			f.Remedies[j] = check.Spelled(scaledown.ToWriter(r.Cluster, remedy))
 		}
@@ -139,11 +139,27 @@ func (r *Removal) Restarts(node string) bool { return r.karpenter.Restarts(node)
 // Removed reports whether the Cluster Autoscaler has removed the node's machine, so that the node cannot be ready.
 func (r *Removal) Removed(node string) bool { return r.autoscaler.Removed(node) }
 
-// turnoverOf applies the rule of turnover to the NodePool of a node.
+// turnoverOf applies the rule of turnover to the pool of a node.
 func (r *Removal) turnoverOf(node string) func([]report.Finding) []report.Finding {
-	pool := ""
-	if r.Managed(node) {
-		pool, _ = r.NodeNamed(node).State.NodePool()
+	return turnover.Combine(r.Cluster, r.poolOf(node))
+}
+
+// poolOf is the name of a node's NodePool or node group in a plan, or "".
+func (r *Removal) poolOf(node string) string {
+	n := r.NodeNamed(node)
+	if n == nil {
+		return ""
 	}
-	return turnover.Combine(r.Cluster, pool)
+	if r.Managed(node) {
+		pool, _ := n.State.NodePool()
+		return pool
+	}
+	a := n.Autoscaled()
+	if a == nil || a.Belongs == report.Possible {
+		return ""
+	}
+	if g := scaledown.GroupsOf(r.Cluster).Of(a.Group); g != nil {
+		return g.Name
+	}
+	return scaledown.Unmatched
 }

@@ -25,6 +25,8 @@ const (
 	claimTransitions = "operator_nodeclaim_status_condition_transitions_total"
 	podsDrained      = "karpenter_pods_drained_total"
 	poolUsage        = "karpenter_nodepools_usage"
+	// OldPodsDrained is the name of podsDrained in Karpenter 1.5 and 1.6.
+	OldPodsDrained = "karpenter_pods_pods_drained_total"
 )
 
 // KarpenterQueries ask for the raw counters, because increase() misses the first value of a series, and Karpenter starts one with the
@@ -34,7 +36,7 @@ func KarpenterQueries(w Window, match []string) (out []Query) {
 		name  string
 		match []string
 	}{
-		{claimsDisrupted, nil}, {claimsCreated, nil}, {podsDrained, nil},
+		{claimsDisrupted, nil}, {claimsCreated, nil}, {podsDrained, nil}, {OldPodsDrained, nil},
 		{claimTransitions, []string{`type="Drifted"`, `status="True"`}},
 		{poolUsage, []string{`resource_type="nodes"`}},
 	} {
@@ -194,7 +196,7 @@ func (k *Karpenter) count(all []Series) {
 			k.pool(s.Labels).Drifted[s.Labels["reason"]] += more
 		case claimsCreated:
 			k.pool(s.Labels).Created += more
-		case podsDrained:
+		case podsDrained, OldPodsDrained:
 			k.Drained += more
 		}
 	}

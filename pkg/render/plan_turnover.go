@@ -17,8 +17,12 @@ func planTurnover(plan *report.Plan, c change.Connection) []string {
 		pools = append(pools, fmt.Sprintf("%s (%s)", t.NodePool, t.Reason))
 	}
 	withheld := "Steps that add evictions there are withheld."
+	kind := "NodePool"
+	if plan.Turnover[0].NodeGroup {
+		kind = "node group"
+	}
 	if plan.Applied != nil {
 		withheld = "The forecast does not include it."
 	}
-	return []string{fmt.Sprintf("High turnover in NodePool %s. %s For the fix, run: %s", planSome(pools), withheld, c.Apply(change.Plugin("explain", "nodepool", plan.Turnover[0].NodePool).String()))}
+	return []string{fmt.Sprintf("High turnover in %s %s. %s For the fix, run: %s", kind, planSome(pools), withheld, c.Apply(change.Plugin("explain", "nodepool", plan.Turnover[0].NodePool).String()))}
 }

@@ -11,6 +11,19 @@ type NodePoolBudgets struct {
 	Budgets   []Budget         `json:"budgets"`
 	Reasons   []BudgetReason   `json:"reasons"`
 	Consumers []BudgetConsumer `json:"consumers,omitempty"`
+	// Disruptions are the latest that events and NodeClaims still show, the oldest first.
+	Disruptions []BudgetDisruption `json:"disruptions,omitempty"`
+}
+
+// BudgetDisruption is a recent disruption, with the budgets that apply at its time.
+type BudgetDisruption struct {
+	NodeClaim string      `json:"nodeClaim"`
+	At        metav1.Time `json:"at"`
+	Reason    Reason      `json:"reason"`
+	// Budgeted is false for a reason that no budget limits, such as Expired.
+	Budgeted bool `json:"budgeted"`
+	// DecidedBy are the indexes of the strictest budgets for its reason; none if there was no limit.
+	DecidedBy []int `json:"decidedBy,omitempty"`
 }
 
 // Budget is one entry of spec.disruption.budgets as written, and as it

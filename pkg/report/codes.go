@@ -169,6 +169,7 @@ const (
 	BudgetInvalid               Code = "budget-invalid"
 	BudgetNeverFires            Code = "budget-never-fires"
 	BudgetInert                 Code = "budget-inert"
+	DisruptedInWindow           Code = "disrupted-in-window"
 	BudgetWithoutReasons        Code = "budget-without-reasons"
 	BudgetDefaultReplaced       Code = "budget-default-replaced"
 	BudgetOneBarsMultiNode      Code = "budget-one-bars-multi-node"

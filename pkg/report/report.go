@@ -318,6 +318,8 @@ type Check struct {
 	// dollars. For a question about one node, only that node counts.
 	Frees        []string `json:"frees,omitempty"`
 	HourlySaving *float64 `json:"hourlySaving,omitempty"`
+	// ShrinksAnyway is set if the cluster settles at the same size without the edits, because another node goes instead.
+	ShrinksAnyway bool `json:"shrinksAnyway,omitempty"`
 	// HourlyCost is what a fix that lowers turnover adds, in dollars.
 	HourlyCost *float64 `json:"hourlyCost,omitempty"`
 	// Forbidden lists the RBAC permissions that the user lacks to make the edits, such as "patch pods/resize".

@@ -2,9 +2,11 @@ package report
 
 import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-// Turnover is how often Karpenter disrupted the nodes of a NodePool in a time range.
+// Turnover is how often an autoscaler removed the nodes of a NodePool or a node group in a time range.
 type Turnover struct {
 	NodePool string `json:"nodePool"`
+	// NodeGroup is set if NodePool names a node group of Cluster Autoscaler, whose only reason is ScaleDown.
+	NodeGroup bool `json:"nodeGroup,omitempty"`
 	// Source is "events" or "history": what From, Until, Nodes and Launched come from.
 	Source string      `json:"source"`
 	From   metav1.Time `json:"from"`
@@ -20,7 +22,7 @@ type Turnover struct {
 	Workloads []TurnoverWorkload `json:"workloads,omitempty"`
 	// Loops counts the disruptions that removed a replacement, or that were soon followed by a new node.
 	Loops int `json:"loops,omitempty"`
-	// High is set if nodes with pods are replaced repeatedly. Then Reason is the main one, and PerDay, the replacements per node
+	// High is set if nodes are replaced repeatedly. Then Reason is the main one, and PerDay, the replacements per node
 	// and day, is at least Threshold.
 	High      bool    `json:"high"`
 	Reason    Reason  `json:"reason,omitempty"`

@@ -17,6 +17,8 @@ type Tie struct {
 	Field, Value string
 	// Exact: the provider ID names the group, which no other group's can.
 	Exact bool
+	// Counted: only the number of nodes of its kind indicates the group.
+	Counted bool
 }
 
 // TieOf looks for the node's group among those of the status. ok is false where nothing of the node names one of them, which proves
@@ -133,5 +135,14 @@ func isUUID(s string) bool {
 
 // InPool reports whether the node's provider labels it as a member of the node pool with this name.
 func InPool(node *corev1.Node, name string) bool {
-	return name != "" && slices.ContainsFunc(poolLabels, func(label string) bool { return node.Labels[label] == name })
+	for label, value := range node.Labels {
+		key := label[strings.LastIndex(label, "/")+1:]
+		if name != "" && value == name && (slices.Contains(poolLabels, label) || slices.Contains(poolKeys, key)) {
+			return true
+		}
+	}
+	return false
 }
+
+// poolKeys are what installers call the label of a node pool, whatever their domain.
+var poolKeys = []string{"group", "nodegroup", "node-group", "pool", "nodepool", "node-pool"}

@@ -38,6 +38,7 @@ const (
 	FlagMemoryTotal           = "memory-total"
 	FlagGPUTotal              = "gpu-total"
 	FlagDRA                   = "enable-dynamic-resource-allocation"
+	FlagNodes                 = "nodes"
 )
 
 // Settings are the values of the flags, of the command line or by default.
@@ -68,6 +69,8 @@ type Settings struct {
 	MinGPUs map[string]int64
 	// DRA: on a node with ResourceSlices only its devices count for utilization.
 	DRA bool
+	// Groups are those that --nodes declares.
+	Groups []Group
 	// Version is the autoscaler's own, by which the defaults are.
 	Version Version
 	// Set are the flags that the command line has, by name, with their text.
@@ -185,6 +188,8 @@ func (s *Settings) setter(name string) func(string) error {
 	number := func(text string) (float64, error) { return strconv.ParseFloat(text, 64) }
 	integer := func(text string) (int64, error) { return strconv.ParseInt(text, 0, 64) }
 	switch name {
+	case FlagNodes:
+		return s.addGroup
 	case FlagGPUTotal:
 		return s.addGPULimit
 	case FlagCoresTotal:

@@ -34,6 +34,10 @@ type Group struct {
 	ScaleUp          Condition
 	Backoff          string // why it is not scaled up for a while
 	ScaleDown        Condition
+	// Declared groups are known only from --nodes. Their size is the number of nodes that match them.
+	Declared bool
+	// InstanceType is set if --nodes names one.
+	InstanceType string
 }
 
 // Size is what Min is compared with: the target, or the nodes that are there where the status has no target.

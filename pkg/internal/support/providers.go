@@ -4,10 +4,13 @@ import "time"
 
 const (
 	byAKSProfile = "set NAME=VALUE with az aks update --cluster-autoscaler-profile"
-	gkeMinSize   = "lower the node pool's minimum size with gcloud container clusters update --enable-autoscaling --min-nodes"
+	gkeMinSize   = "lower the node pool's minimum size with gcloud container clusters update --enable-autoscaling, which takes --min-nodes and --max-nodes"
 	gkeLog       = "the cluster-autoscaler-visibility log in Cloud Logging"
 	gkeSettings  = "GKE does not publish its settings; pass what you know in --autoscaler-args"
 )
+
+// GroupMaximum stands for a node group's present maximum in the advice for [GroupMinSize].
+const GroupMaximum = "MAXIMUM"
 
 var gkeValues = []value{{"skip-nodes-with-local-storage", "false", release{minor: 22}}}
 
@@ -19,7 +22,8 @@ var providers = []Provider{
 		Settings: "pass the values of az aks show --query autoScalerProfile in --autoscaler-args",
 		values:   []value{{feature: "skip-nodes-with-local-storage", text: "false"}},
 		settings: map[Feature]string{
-			GroupMinSize:                       "lower the node pool's minimum size with az aks nodepool update --update-cluster-autoscaler --min-count VALUE",
+			GroupMinSize:                       "lower the node pool's minimum size with az aks nodepool update --update-cluster-autoscaler --min-count VALUE --max-count " + GroupMaximum,
+			"scale-down-unneeded-time":         byAKSProfile,
 			"scale-down-utilization-threshold": byAKSProfile,
 			"ignore-daemonsets-utilization":    byAKSProfile,
 			"skip-nodes-with-local-storage":    byAKSProfile,

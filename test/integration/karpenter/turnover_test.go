@@ -181,6 +181,9 @@ func (c *churn) checkMetrics(t *testing.T) {
 	selector := regexp.MustCompile(`\((\w+)\{(.*)\}\[`)
 	lines := strings.Split(string(*c.metrics.Load()), "\n")
 	for _, q := range prometheus.KarpenterQueries(prometheus.NewWindow(time.Now(), time.Hour), nil) {
+		if q.Metric == prometheus.OldPodsDrained {
+			continue
+		}
 		m := selector.FindStringSubmatch(q.Query)
 		labels := strings.Split(m[2], ",")
 		if !strings.Contains(m[1], "_pods_") {

@@ -14,9 +14,13 @@ import (
 
 // Bounds of an [Advisor], which answers within a fraction of the time of a plan.
 const (
-	advisedNodes    = 100
-	adviceEffort    = 4_000_000 // for one question
-	allAdviceEffort = 5 * adviceEffort
+	// The effort of one question grows with the pods and nodes, from minAdviceEffort to maxAdviceEffort.
+	minAdviceEffort       = 4_000_000
+	maxAdviceEffort       = 20_000_000
+	adviceEffortPerObject = 2_000
+	allAdviceEffort       = 2 * maxAdviceEffort
+	// maxTrimmed is the most fixes of a path of which each is tried without.
+	maxTrimmed = 8
 )
 
 // Step is a step of a plan, as the fix of an answer.
@@ -32,21 +36,27 @@ type Step struct {
 // Advisor gives the answers about NodePools and nodes the steps of a plan.
 type Advisor struct {
 	in *scaledown.Cluster
-	// search is made for the first question. It stays nil for a cluster that is too large or cannot be simulated.
+	// search is made for the first question. It stays nil if the cluster cannot be simulated within the effort of one.
 	search *search
 	asked  bool
+
+	// plans are the steps by the pools that were searched.
+	plans map[string][]step
 
 	moves []*move
 	tried map[*move]*outcome
 }
 
 // NewAdvisor simulates nothing yet.
-func NewAdvisor(c *scaledown.Cluster) *Advisor { return &Advisor{in: c, tried: map[*move]*outcome{}} }
+func NewAdvisor(c *scaledown.Cluster) *Advisor {
+	return &Advisor{in: c, plans: map[string][]step{}, tried: map[*move]*outcome{}}
+}
 
 // ask returns the search with the effort of one question, or nil.
 func (a *Advisor) ask(pools []string) *search {
-	if !a.asked && len(a.in.Nodes) <= advisedNodes {
-		if s := newSearch(a.in, Options{}); s.start.Simulated && !s.start.Bounded {
+	effort := min(max(minAdviceEffort, adviceEffortPerObject*(len(a.in.Pods)+len(a.in.Nodes))), maxAdviceEffort)
+	if !a.asked {
+		if s := newSearch(a.in, Options{}, maxAdviceEffort); s.start.Simulated && !s.start.Bounded {
 			a.search = s
 		}
 	}
@@ -54,7 +64,7 @@ func (a *Advisor) ask(pools []string) *search {
 	if a.asked = true; s == nil || s.effort > allAdviceEffort {
 		return nil
 	}
-	s.NodePools, s.bounded, s.oversized, s.oversizedOn, s.limit = pools, false, nil, nil, s.effort+adviceEffort
+	s.NodePools, s.bounded, s.oversized, s.oversizedOn, s.limit = pools, false, nil, nil, s.effort+effort
 	return s
 }
 
@@ -65,26 +75,109 @@ func (a *Advisor) muteGaps() (restore func()) {
 	return func() { a.in.NoteIn(gaps) }
 }
 
+// steps are those of the plan for some NodePools or node groups, or for all. It is searched once.
+func (a *Advisor) steps(pools ...string) []step {
+	key := strings.Join(pools, "\n")
+	steps, searched := a.plans[key]
+	if s := a.ask(pools); s != nil && !searched {
+		s.findOversized()
+		steps, _ = s.run()
+		a.plans[key] = steps
+	}
+	return steps
+}
+
 // FirstStep is that of the plan for some NodePools or node groups; nil without one.
 func (a *Advisor) FirstStep(pools ...string) *Step {
 	defer a.muteGaps()()
-	s := a.ask(pools)
-	if s == nil {
-		return nil
-	}
-	s.findOversized()
-	if steps, _ := s.run(); len(steps) > 0 {
-		return s.advice(steps[0])
+	if steps := a.steps(pools...); len(steps) > 0 {
+		return a.search.advice(steps[0])
 	}
 	return nil
 }
 
-// Freeing is a change of settings after which Karpenter removes a node that is needed alone, such as by merging it with another.
-// It is nil without one.
-func (a *Advisor) Freeing(node string) *Step {
+// PathTo returns the changes after which the autoscaler removes a node of a pool: the steps of the pool's plan or of the whole plan up
+// to the node's removal, or else a setting that the plan passed over. It is nil without any, and if the node goes anyway.
+func (a *Advisor) PathTo(node, pool string) *Step {
+	defer a.muteGaps()()
+	if a.ask(nil); a.search == nil || a.search.start.removed()[node] != nil {
+		return nil
+	}
+	if path := a.pathIn(a.steps(pool), node); path != nil {
+		return path
+	}
+	if start := a.search.start; len(start.Pools)+len(start.Groups) > 1 {
+		if path := a.pathIn(a.steps(), node); path != nil {
+			return path
+		}
+	}
+	return a.bySetting(node)
+}
+
+// pathIn joins the steps up to the one that removes the node, without the fixes that only other nodes need.
+func (a *Advisor) pathIn(steps []step, node string) *Step {
+	last := slices.IndexFunc(steps, func(st step) bool { return st.removed()[node] != nil })
+	if last < 0 {
+		return nil
+	}
+	s := a.search
+	if last == 0 {
+		return s.advice(steps[0])
+	}
+	if a.ask(nil) == nil {
+		return nil
+	}
+	frees := func(fixes []*proposal) *outcome {
+		if o := s.try(s.start, fixes); s.saves(s.start, o) && o.removed()[node] != nil {
+			return o
+		}
+		return nil
+	}
+	if o := frees(steps[last].fixes); o != nil {
+		return s.advice(step{steps[last].fixes, o})
+	}
+	var path step
+	for _, st := range steps[:last+1] {
+		path.fixes = append(path.fixes, st.fixes...)
+	}
+	if path.outcome = frees(path.fixes); path.outcome == nil {
+		return nil
+	}
+	for i := len(path.fixes) - 1; i >= 0 && len(path.fixes) <= maxTrimmed && !s.exhausted(); i-- {
+		without := slices.Delete(slices.Clone(path.fixes), i, i+1)
+		if o := frees(without); o != nil {
+			path = step{without, o}
+		}
+	}
+	return s.advice(path)
+}
+
+// Instead returns the nodes that the autoscaler removes without some edits, if the edits save nothing on the whole.
+func (a *Advisor) Instead(edits []change.Edit) (nodes []string) {
 	defer a.muteGaps()()
 	s := a.ask(nil)
-	if s == nil || s.start.removed()[node] != nil {
+	if s == nil || s.measure(s.start.now())-s.measure(s.start.size) < s.least {
+		return nil
+	}
+	o := s.try(s.start, []*proposal{{steps: func(*world) change.Steps { return change.Steps{{Edits: slices.Clone(edits)}} }}})
+	if s.large && o.complete() { // a resumed simulation has removed the other nodes already
+		o = s.settle(o.world)
+	}
+	if !o.complete() || len(o.Doubts) > 0 || s.saving(s.start, o) >= s.least {
+		return nil
+	}
+	for _, name := range slices.Sorted(maps.Keys(s.start.removed())) {
+		if s.facts.NodeNamed(name) != nil {
+			nodes = append(nodes, name)
+		}
+	}
+	return nodes
+}
+
+// bySetting is a change of settings after which the autoscaler removes the node, such as by merging it with another.
+func (a *Advisor) bySetting(node string) *Step {
+	s := a.ask(nil)
+	if s == nil {
 		return nil
 	}
 	if a.moves == nil {
@@ -113,7 +206,7 @@ func (s *search) advice(st step) *Step {
 	r = completed(r, s.start, st.outcome)
 	out := &Step{Remedy: report.Remedy{Steps: st.steps, Risk: r.Risk, Cautions: r.Warnings}, Saves: r.Saves, Starts: st.world.Starts()}
 	if first := st.fixes[0]; len(r.Changes) > 1 {
-		out.Summary = "Make these changes together: " + r.Summary + "."
+		out.Summary = "Make these changes together: " + byTarget(r.Changes, st.fixes) + "."
 	} else {
 		out.Summary, out.Short = cmp.Or(first.advice, check.Sentence(r.Summary)+"."), first.action
 	}
@@ -124,4 +217,22 @@ func (s *search) advice(st step) *Step {
 		}
 	}
 	return out
+}
+
+// byTarget joins the changes of a step, and names an object once for all of its changes.
+func byTarget(changes []string, fixes []*proposal) string {
+	changes = slices.Clone(changes)
+	first := map[string]int{}
+	for _, f := range fixes {
+		i := slices.Index(changes, f.summary())
+		if i < 0 {
+			continue
+		}
+		if earlier, seen := first[f.target]; seen {
+			changes[earlier], changes[i] = changes[earlier]+", and "+f.action, ""
+		} else {
+			first[f.target] = i
+		}
+	}
+	return strings.Join(slices.DeleteFunc(changes, func(text string) bool { return text == "" }), "; ")
 }

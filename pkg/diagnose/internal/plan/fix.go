@@ -42,6 +42,9 @@ type fixer struct {
 	found map[fixKey]*proposal // nil where there is none that a plan may make
 	// sizes are the nodes of each NodePool that are left, which percentages are of.
 	sizes map[string]int
+	// planner is that of world, and heldBy the workloads that each of Cluster Autoscaler's flags holds. Both are nil until needed.
+	planner *placement.Planner
+	heldBy  map[string]*flagHolds
 }
 
 type fixKey struct{ kind, name string }
@@ -59,7 +62,7 @@ func (x *fixer) once(kind, name string, find func() *proposal) *proposal {
 func (x *fixer) from(kind, name string, list func() []scaledown.FixOption) *proposal {
 	return x.once(kind, name, func() (first *proposal) {
 		for _, listed := range slices.Backward(list()) {
-			if r := scaledown.ToWriter(x.facts, listed.Remedy); listed.Planned {
+			if r := scaledown.ToWriter(x.facts, listed.Remedy); listed.Planned && !scaledown.EditsAddon(x.facts, r.Steps) {
 				first = &proposal{target: listed.Target, action: listed.Action, advice: r.Summary, risk: r.Risk, cautions: r.Cautions, steps: func(*world) change.Steps { return r.Steps }, fallback: first}
 			}
 		}

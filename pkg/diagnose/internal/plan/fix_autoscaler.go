@@ -39,11 +39,16 @@ func (x *fixer) liftingInGroup(v *placement.GroupVerdict) (fixes []*proposal, ok
 }
 
 func (x *fixer) helpingInGroup(v *placement.GroupVerdict) []*proposal {
-	u := v.Utilization
-	if u.ThresholdFlag != autoscaler.FlagUtilization || !v.Barred(placement.NotUnderutilized) || u.Ratio >= raisedThreshold {
-		return nil
+	var fixes []*proposal
+	if u := v.Utilization; u.ThresholdFlag == autoscaler.FlagUtilization && v.Barred(placement.NotUnderutilized) && u.Ratio < raisedThreshold {
+		fixes = append(fixes, x.raiseThreshold())
 	}
-	return slices.DeleteFunc([]*proposal{x.raiseThreshold()}, func(f *proposal) bool { return f == nil })
+	if v.Need != nil {
+		if fix, ok := x.world.TolerateSystemTaint(v.Need); ok {
+			fixes = append(fixes, x.only(fix))
+		}
+	}
+	return slices.DeleteFunc(fixes, func(f *proposal) bool { return f == nil })
 }
 
 // release is nil where a plan may not lift the rule.
@@ -57,6 +62,9 @@ func (x *fixer) release(v *placement.GroupVerdict, h placement.Hold) *proposal {
 			names = append(names, types.NamespacedName{Namespace: pdb.Namespace, Name: pdb.Name})
 		}
 		return x.liftPDBs(names...)
+	}
+	if f := x.oneSwitch(h); f != nil {
+		return f
 	}
 	return x.from(string(h.Reason), scaledown.WorkloadName(h.Pod), func() []scaledown.FixOption {
 		// The rules that hold one replica are taken to hold them all.
@@ -76,36 +84,68 @@ func (x *fixer) release(v *placement.GroupVerdict, h placement.Hold) *proposal {
 // raisedThreshold is the utilization below which a plan lets Cluster Autoscaler consider a node.
 const raisedThreshold = 0.7
 
-// raiseThreshold appends the flag, since the last one counts and a bundle does not have every argument to find an index by. It is nil
-// where the autoscaler's Deployment was not read or has no flags of its own.
+// raiseThreshold is nil where the flag cannot be set.
 func (x *fixer) raiseThreshold() *proposal {
-	return x.once("setting", "threshold", func() *proposal {
-		for _, name := range slices.Sorted(maps.Keys(x.workloads)) {
-			of := x.workloads[name]
-			i, is := autoscaler.IsController(of.Template.Labels, of.Template.Spec.Containers)
-			if !is || of.Kind != workload.Deployment.Kind || facts.WrittenBy(of.Meta) != nil {
-				continue
-			}
-			field, words := "args", of.Template.Spec.Containers[i].Args
-			if len(words) == 0 {
-				field, words = "command", of.Template.Spec.Containers[i].Command
-			}
-			if len(words) == 0 || !strings.HasPrefix(words[len(words)-1], "--") { // a script, perhaps
-				continue
-			}
-			steps := change.JSONPatch(of.Object, change.Op{Op: "add", Path: fmt.Sprintf("/spec/template/spec/containers/%d/%s/-", i, field),
-				Value: fmt.Sprintf("--%s=%v", autoscaler.FlagUtilization, raisedThreshold)})
-			r := scaledown.ToWriter(x.facts, report.Remedy{Steps: steps})
-			return &proposal{target: "Cluster Autoscaler", action: fmt.Sprint("utilization threshold ", raisedThreshold), risk: report.ClusterSetting,
-				cautions: r.Cautions.Warn(report.CautionPrecondition, "A threshold that a node group has at the cloud provider overrides the flag."),
-				steps:    func(*world) change.Steps { return r.Steps },
-				setting: func(k *placement.Known) {
-					k.Groups = slices.Clone(k.Groups)
-					for i := range k.Groups {
-						k.Groups[i].Settings.Utilization = raisedThreshold
-					}
-				}}
+	return x.setFlag(autoscaler.FlagUtilization, raisedThreshold, func(s *autoscaler.Settings) { s.Utilization = raisedThreshold },
+		proposal{action: fmt.Sprint("utilization threshold ", raisedThreshold), risk: report.ClusterSetting,
+			cautions: report.Warn(report.CautionPrecondition, "A threshold that a node group has at the cloud provider overrides the flag.")})
+}
+
+// setFlag completes a proposal that sets a flag of Cluster Autoscaler. It is nil where its Deployment cannot take one.
+func (x *fixer) setFlag(flag string, value any, set func(*autoscaler.Settings), f proposal) *proposal {
+	return x.once("setting", flag, func() *proposal {
+		steps := scaledown.SetAutoscalerFlag(x.facts, flag, value)
+		if steps == nil || scaledown.EditsAddon(x.facts, steps) {
+			return nil
 		}
-		return nil
+		r := scaledown.ToWriter(x.facts, report.Remedy{Steps: steps})
+		f.target, f.cautions, f.steps = "Cluster Autoscaler", r.Cautions.And(f.cautions), func(*world) change.Steps { return r.Steps }
+		f.setting = func(k *placement.Known) {
+			k.Groups = slices.Clone(k.Groups)
+			for i := range k.Groups {
+				set(&k.Groups[i].Settings)
+			}
+		}
+		return &f
 	})
+}
+
+// flagHolds are the pods that one flag keeps from being evicted.
+type flagHolds struct {
+	workloads map[string]bool
+	// precious is set if one of them has data or work that only its owner may give up.
+	precious bool
+}
+
+// manyAlike is the number of workloads from which one flag is better than an edit of each.
+const manyAlike = 4
+
+// oneSwitch turns off the rule about local storage, if it holds many workloads and all their data is in emptyDirs.
+func (x *fixer) oneSwitch(h placement.Hold) *proposal {
+	held := x.heldBy[h.Flag]
+	if h.Reason != autoscaler.LocalStorage || held == nil {
+		return nil
+	}
+	if held.precious || len(held.workloads) < manyAlike {
+		return nil
+	}
+	names := slices.Sorted(maps.Keys(held.workloads))
+	return x.setFlag(autoscaler.FlagSkipLocalStorage, false, func(s *autoscaler.Settings) { s.SkipLocalStorage = false },
+		proposal{action: "evict pods with local storage", risk: report.Protection, advice: "Set --" + autoscaler.FlagSkipLocalStorage + "=false in Cluster Autoscaler.",
+			cautions: report.Warn(report.CautionDataLoss, "Every pod can then lose its emptyDir and hostPath data in a scale-down. Now that affects "+scaledown.Some(names)+".")})
+}
+
+// countHolds fills in heldBy.
+func (x *fixer) countHolds(verdicts []*placement.GroupVerdict) {
+	x.heldBy = map[string]*flagHolds{}
+	for _, v := range verdicts {
+		for _, h := range v.Holds {
+			if x.heldBy[h.Flag] == nil {
+				x.heldBy[h.Flag] = &flagHolds{workloads: map[string]bool{}}
+			}
+			held := x.heldBy[h.Flag]
+			held.workloads[scaledown.WorkloadName(h.Pod)] = true
+			held.precious = held.precious || !x.world.Disposable(h)
+		}
+	}
 }

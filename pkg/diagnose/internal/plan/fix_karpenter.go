@@ -60,6 +60,8 @@ func (x *fixer) helping(v *placement.Verdict, pool *karpenter.NodePool) (fixes [
 	switch v.Why {
 	case placement.BelowThreshold:
 		fixes = append(fixes, x.only(scaledown.ConsolidateUnderutilized(pool)))
+	case placement.NoCheaper:
+		fixes = append(fixes, x.allowCheaperType(v.Node, pool))
 	case placement.NoPlace:
 		fixes = append(fixes, x.raiseLimits(pool))
 	}
@@ -67,6 +69,24 @@ func (x *fixer) helping(v *placement.Verdict, pool *karpenter.NodePool) (fixes [
 		fixes = append(fixes, x.from("setting", "preferences", func() []scaledown.FixOption { return []scaledown.FixOption{x.world.IgnorePreferences()} }))
 	}
 	return slices.DeleteFunc(fixes, func(f *proposal) bool { return f == nil })
+}
+
+// allowCheaperType asks for one node of each instance type whether a requirement of its NodePool excludes a cheaper one.
+func (x *fixer) allowCheaperType(n *disruption.Node, pool *karpenter.NodePool) *proposal {
+	if len(pool.Spec.Template.Spec.Requirements) == 0 || x.facts.NodeNamed(n.Name()) == nil {
+		return nil
+	}
+	return x.once("requirement", pool.Name+"/"+n.Labels()[corev1.LabelInstanceTypeStable], func() *proposal {
+		if x.planner == nil {
+			x.planner = x.facts.Planner().With(&x.world.Cluster, x.world.Known)
+		}
+		if excluded := x.planner.Excluding(n); excluded != nil {
+			if fix, ok := scaledown.AllowCheaperType(pool, excluded); ok {
+				return x.only(fix)
+			}
+		}
+		return nil
+	})
 }
 
 // unprotectPods leaves an annotation alone that expires.

@@ -42,6 +42,7 @@ const (
 	staysKind       report.Reason = "UnsupportedKind"
 	staysUnread     report.Reason = "WorkloadNotRead"
 	staysOperator   report.Reason = "OwnedByOperator"
+	staysAddon      report.Reason = "ProviderAddon"
 	staysNoRollout  report.Reason = "NoRollout"
 	staysPodLevel   report.Reason = "PodLevelResources"
 	staysVPA        report.Reason = "SizedByVPA"
@@ -61,7 +62,7 @@ const (
 
 var stayTexts = map[report.Reason]string{
 	staysKind: "this kind is not resized", staysUnread: "its template was not read", staysOperator: "an operator owns it",
-	staysNoRollout: "paused or manual rollout", staysPodLevel: "it has pod-level resources", staysVPA: "a VPA sets its requests",
+	staysAddon: "the provider reconciles it", staysNoRollout: "paused or manual rollout", staysPodLevel: "it has pod-level resources", staysVPA: "a VPA sets its requests",
 	staysProtected: "protected from eviction", staysUnready: "a replica is not ready", staysKilled: "a replica was OOMKilled",
 	staysYoung: "a replica has just started", staysUnmeasured: "a replica was not measured", staysNoRequest: "pods differ from template",
 	staysAtLimit: "request equals limit", staysUsed: "too little is idle", staysNoHistory: "memory needs --since=24h",
@@ -90,7 +91,7 @@ func (s *search) findOversized() {
 	s.usage = readUsage(s.facts.Snap, s.Options)
 	s.hpas, s.hpasErr = facts.ReadHPAs(s.facts.Snap)
 	s.demands = s.usage.demands(s.searchedNodes())
-	s.oversized, s.sizings, s.sizingOf, s.oversizedOn = nil, map[change.Object]*sizing{}, map[*proposal]*sizing{}, map[string][]*sizing{}
+	s.oversized, s.sizings, s.oversizedOn = nil, map[change.Object]*sizing{}, map[string][]*sizing{}
 	for _, d := range s.demands.all {
 		if d.idle <= 0 {
 			break
@@ -130,7 +131,11 @@ func (s *search) size(d *demand) *sizing {
 	z := &sizing{demand: d, peaks: true, covered: math.MaxInt64}
 	name := d.object.String()
 	of, pods := s.workloads[name], s.podsOf[name]
-	if why := leftAlone(d.object, of, pods); why != "" {
+	why := leftAlone(d.object, of, pods)
+	if why == "" && scaledown.IsAddon(s.facts, d.object) {
+		why = staysAddon
+	}
+	if why != "" {
 		z.stays = [...]report.Reason{why, why}
 		return z
 	}

@@ -16,10 +16,13 @@ func (w *world) addGroups(c *scaledown.Cluster) {
 	groups := scaledown.GroupsOf(c)
 	known := groups.Known()
 	w.Known.NodeClaimsUnknown, w.Known.PoolsUnknown = known.NodeClaimsUnknown, known.PoolsUnknown
-	for i, g := range groups.All {
-		if total := c.Autoscaler().Status.Groups[i].Health.Total; int64(len(g.Nodes)) < total {
-			c.Gaps.AddText("nodes of node groups", fmt.Sprintf("the status counts %d in %s, and %d were identified by provider ID or labels", total, check.Cut(g.Name, 200), len(g.Nodes)),
-				"nodes that could not be matched to one node group are left out", "")
+	status, costs := c.Autoscaler().Status.Groups, "nodes that could not be matched to one node group are left out"
+	if len(groups.All) > len(status) {
+		costs = "nodes that could not be matched to one node group are simulated as " + scaledown.Unmatched + ", with their groups' minimum sizes added up"
+	}
+	for i, g := range groups.All[:min(len(groups.All), len(status))] {
+		if total := status[i].Health.Total; int64(len(g.Nodes)) < total {
+			c.Gaps.AddText("nodes of node groups", fmt.Sprintf("the status counts %d in %s, and %d were identified", total, check.Cut(g.Name, 200), len(g.Nodes)), costs, "")
 		}
 	}
 	noteUngrouped(c)

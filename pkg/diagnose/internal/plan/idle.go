@@ -200,3 +200,18 @@ func IdleFigures(c *scaledown.Cluster, pool string) []report.Figure {
 	}
 	return []report.Figure{{Name: "idle", Text: text}}
 }
+
+// IdleCPU returns the CPU that the pods use in one sample, and whether that is next to nothing. Unmeasured pods are not idle.
+func IdleCPU(c *scaledown.Cluster, pods []*corev1.Pod) (used string, idle bool) {
+	const idleCores, idleShare = 0.005, 0.02
+	u := readUsage(c.Snap, Options{})
+	var sum, requested float64
+	for _, pod := range pods {
+		own, measured := sumOf(running(pod), func(name string) (float64, bool) { return u.sampled(pod, name, corev1.ResourceCPU) })
+		if !measured {
+			return "", false
+		}
+		sum, requested = sum+own, requested+amountsOf(podresource.PodRequests(pod, podresource.PodResourcesOptions{}))[0]
+	}
+	return new(roundUp(corev1.ResourceCPU, sum, false)).String(), sum <= max(idleCores*float64(len(pods)), idleShare*requested)
+}

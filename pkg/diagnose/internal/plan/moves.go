@@ -21,6 +21,8 @@ type move struct {
 	worth float64
 	// divisible: the fixes are in the order of their worth, and the first ones may be enough.
 	divisible bool
+	// unblocks: the move lifts all blockers of one of its nodes, and does no more.
+	unblocks bool
 }
 
 // changes is what a saving is divided by. Lower requests are one change, however many workloads get them.
@@ -53,6 +55,9 @@ func (s *search) moves(from *outcome) (moves []*move, protections []*proposal) {
 	for _, v := range from.Verdicts() {
 		name, _ := v.Node.NodePool()
 		if pool := from.world.Cluster.Pools[name]; pool != nil && s.searches(name) {
+			if fix, dead := x.world.DeleteDead(v.Node); dead {
+				m.add([]*proposal{x.only(fix)}, v.Node)
+			}
 			lifting, ok := x.lifting(v, pool)
 			waitsForWindow := v.NoBudget && x.openBudget(pool, v.Reason) == nil
 			m.note(lifting, waitsForWindow || slices.ContainsFunc(v.Blockers, func(b disruption.Blocker) bool { return !b.Until.IsZero() }))
@@ -61,7 +66,9 @@ func (s *search) moves(from *outcome) (moves []*move, protections []*proposal) {
 			}
 		}
 	}
-	for _, v := range from.GroupVerdicts() {
+	inGroups := from.GroupVerdicts()
+	x.countHolds(inGroups)
+	for _, v := range inGroups {
 		if s.searches(v.Group.Name) {
 			lifting, ok := x.liftingInGroup(v)
 			if m.note(lifting, false); ok {
@@ -105,9 +112,10 @@ func (m *mover) addFor(n *disruption.Node, needed, helping []*proposal) {
 	for _, f := range helping {
 		sets = append(sets, append(slices.Clip(needed), f))
 	}
-	for _, fixes := range sets {
+	for i, fixes := range sets {
 		if len(fixes) > 0 && len(fixes) <= maxFixesPerNode {
-			m.add(fixes, n)
+			added := m.add(fixes, n)
+			added.unblocks = added.unblocks || i == 0
 			if second := fallbacks(fixes); second != nil {
 				m.add(second, n)
 			}
@@ -132,17 +140,20 @@ func (m *mover) addRequests() {
 	}
 }
 
-func (m *mover) add(fixes []*proposal, n *disruption.Node) {
+func newMove(fixes []*proposal) *move {
 	fixes = slices.SortedFunc(slices.Values(fixes), func(a, b *proposal) int {
 		return cmp.Or(a.risk.Rank()-b.risk.Rank(), cmp.Compare(a.summary(), b.summary()))
 	})
-	key := strings.Join(summaries(fixes), "\n")
-	one := m.byKey[key]
-	if one == nil {
-		one = &move{fixes: fixes, risk: riskOf(fixes), key: key, nodes: map[string]bool{}}
-		m.byKey[key], m.moves = one, append(m.moves, one)
+	return &move{fixes: fixes, risk: riskOf(fixes), key: strings.Join(summaries(fixes), "\n"), nodes: map[string]bool{}}
+}
+
+func (m *mover) add(fixes []*proposal, n *disruption.Node) *move {
+	one := newMove(fixes)
+	if m.byKey[one.key] == nil {
+		m.byKey[one.key], m.moves = one, append(m.moves, one)
 	}
-	m.meantFor(one, n)
+	m.meantFor(m.byKey[one.key], n)
+	return m.byKey[one.key]
 }
 
 func (m *mover) meantFor(one *move, nodes ...*disruption.Node) {

@@ -50,7 +50,7 @@ func Make(c *scaledown.Cluster, o Options) (*report.Plan, error) {
 	if err := checkWindows(c.Karpenter.Pools, o.Windows); err != nil {
 		return nil, err
 	}
-	s := newSearch(c, o)
+	s := newSearch(c, o, 0)
 	now := s.start.now()
 	out := &report.Plan{Now: scaledown.SizeOf(now), Steps: []report.PlanStep{}}
 	last := s.start
@@ -82,8 +82,8 @@ func Make(c *scaledown.Cluster, o Options) (*report.Plan, error) {
 	return out, s.err
 }
 
-func newSearch(c *scaledown.Cluster, o Options) *search {
-	s := &search{Options: o, facts: c, workloads: readWorkloads(c.Snap), protected: map[types.NamespacedName]*corev1.Pod{}, podsOf: map[string][]*corev1.Pod{}}
+func newSearch(c *scaledown.Cluster, o Options, settleLimit int) *search {
+	s := &search{Options: o, facts: c, settleLimit: settleLimit, sizingOf: map[*proposal]*sizing{}, workloads: readWorkloads(c.Snap), protected: map[types.NamespacedName]*corev1.Pod{}, podsOf: map[string][]*corev1.Pod{}}
 	w := world{scaledown.OverlayOf(c)}
 	w.addGroups(c)
 	s.large, s.limit = len(w.Cluster.Nodes) > largeCluster, max(maxEffort, effortPerPod*len(c.Pods))
@@ -145,9 +145,8 @@ func (s *search) propose(out *report.Plan) *outcome {
 // describe fills in the changes, risk, warnings and requests of a step. usage is the measurement by which it lowers requests, if it does.
 func (s *search) describe(fixes []*proposal) (r report.PlanStep, usage string) {
 	var lowered []*sizing
-	var cautions report.Cautions
 	for _, f := range fixes {
-		if cautions = append(cautions, f.cautions...); s.sizingOf[f] != nil {
+		if s.sizingOf[f] != nil {
 			lowered = append(lowered, s.sizingOf[f])
 		} else {
 			r.Changes = append(r.Changes, f.summary())
@@ -156,7 +155,7 @@ func (s *search) describe(fixes []*proposal) (r report.PlanStep, usage string) {
 	if len(lowered) > 0 {
 		usage = s.describeSizing(lowered, &r)
 	}
-	r.Risk, r.Warnings = riskOf(fixes), r.Warnings.And(cautions)
+	r.Risk, r.Warnings = riskOf(fixes), r.Warnings.And(warningsOf(fixes))
 	return r, usage
 }
 

@@ -54,6 +54,8 @@ type search struct {
 	// doubts are those of the moves that were tried, each kind once: one may have saved more than was simulated.
 	doubts []placement.Doubt
 
+	// settleLimit bounds the effort of one simulation. Zero is the simulator's own limit.
+	settleLimit         int
 	large               bool
 	limit               int // of effort
 	effort, simulations int
@@ -74,6 +76,9 @@ type outcome struct {
 func (o *outcome) complete() bool { return o != nil && !o.Bounded }
 
 func (s *search) settle(w world) *outcome {
+	if s.settleLimit > 0 {
+		return s.counted(w, s.facts.Planner().With(&w.Cluster, w.Known).SettleWithin(s.settleLimit))
+	}
 	return s.counted(w, s.facts.Planner().SettleVariant(&w.Cluster, w.Known))
 }
 
@@ -221,12 +226,15 @@ func (s *search) run() (steps []step, useless []*proposal) {
 	risks := report.Protection.Rank() + 1
 	at := s.start
 	moves, useless := s.moves(at)
-	for risk, fruitless := 0, 0; fruitless < risks && !s.exhausted(); {
+	for risk, fruitless := 0, 0; fruitless <= risks && !s.exhausted(); {
 		level := slices.DeleteFunc(slices.Clone(moves), func(m *move) bool { return m.risk.Rank() != risk })
 		manyMoves := s.large && len(level) > fewMoves
 		choose, joint := s.best, len(level) > 0 && (len(steps) >= maxSteps || manyMoves)
 		if joint {
 			choose = s.together
+		}
+		if fruitless == risks { // no risk has a step
+			choose, level, joint = s.deeper, moves, false
 		}
 		m, after := choose(at, level)
 		if m == nil {

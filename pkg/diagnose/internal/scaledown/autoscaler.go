@@ -37,8 +37,8 @@ type Autoscaler struct {
 	// Hosted: a cloud provider runs it, with defaults of its own.
 	Hosted   bool
 	provider support.Provider
-	// perGroup are how many nodes are tied to each group, by index. Nil: not counted.
-	perGroup []int64
+	// matches tie the nodes to the groups. They are empty if there are too many of both.
+	matches autoscaler.Matches
 }
 
 // Autoscaler reads what the snapshot tells of it, once.
@@ -74,7 +74,8 @@ func (c *Cluster) readAutoscaler() *Autoscaler {
 	if s.controller.Source == "" {
 		s.host(c.findProvider(support.ClusterAutoscaler), c.options.AutoscalerArgs)
 	}
-	s.perGroup = c.countPerGroup(s)
+	s.Status.Groups = autoscaler.MergeGroups(s.Status.Groups, s.Settings.Groups)
+	c.matchNodes(s)
 	return s
 }
 
@@ -110,23 +111,24 @@ func (c *Cluster) TooManyTies(groups []autoscaler.Group) bool {
 	return len(groups)*len(c.Nodes) > mostTies
 }
 
-func (c *Cluster) countPerGroup(s *Autoscaler) []int64 {
+// matchNodes also gives each declared group its size.
+func (c *Cluster) matchNodes(s *Autoscaler) {
 	groups := s.Status.Groups
-	if c.NodesErr != nil || c.TooManyTies(groups) {
-		return nil
+	if len(groups) == 0 || c.TooManyTies(groups) {
+		return
 	}
-	out := make([]int64, len(groups))
+	var nodes []*corev1.Node
 	for _, n := range c.Nodes {
-		if n.Node == nil {
-			continue
-		}
-		if tie, ok := autoscaler.TieOf(n.Node, groups); ok {
-			for _, i := range tie.Groups {
-				out[i]++
-			}
+		if c.NodeOf(n).NotKarpenters() {
+			nodes = append(nodes, n.Node)
 		}
 	}
-	return out
+	s.matches = autoscaler.Match(nodes, groups, c.NodesErr == nil)
+	for i := range groups {
+		if groups[i].Declared {
+			groups[i].Health.Total = s.matches.Counts[i]
+		}
+	}
 }
 
 // host puts the provider's defaults beneath the stated arguments.
@@ -142,7 +144,7 @@ func (s *Autoscaler) host(p support.Provider, stated []string) {
 
 // Runs: something shows that there is a Cluster Autoscaler.
 func (s *Autoscaler) Runs() bool {
-	return s.controller.Source != "" || s.StatusErr == nil || errors.Is(s.StatusErr, autoscaler.ErrNothingYet)
+	return s.controller.Source != "" || len(s.Settings.Groups) > 0 || s.StatusErr == nil || errors.Is(s.StatusErr, autoscaler.ErrNothingYet)
 }
 
 // StatusSource is the ConfigMap of its status.
@@ -187,7 +189,11 @@ func (s *Autoscaler) Stale(at time.Time) bool {
 // NoteAutoscaler leaves gaps for what is not known of it.
 func (c *Cluster) NoteAutoscaler() {
 	s := c.Autoscaler()
-	c.NoteStatus("node group membership, minimum size and state are unknown")
+	if len(s.Settings.Groups) > 0 {
+		c.NoteStatus("node groups are taken from --nodes, and their state is unknown")
+	} else {
+		c.NoteStatus("node group membership, minimum size and state are unknown")
+	}
 	if s.Stale(c.At) {
 		c.Gaps.AddText("current Cluster Autoscaler status", "last updated at "+check.UTC(s.Status.Time)+", "+Span(c.At.Sub(s.Status.Time))+" ago; Cluster Autoscaler may not be running", "node group sizes and states may be out of date", "check that the Cluster Autoscaler pod is running")
 	}
@@ -300,6 +306,9 @@ func (c *Cluster) AutoscalerNote() string {
 	shown := "its status shows it"
 	if s.controller.Source != "" {
 		shown = strings.TrimPrefix(s.controller.Source, "api:")
+	}
+	if errors.Is(s.StatusErr, fs.ErrNotExist) {
+		return fmt.Sprintf("Cluster Autoscaler is running (%s), but neither a status nor a --nodes argument names its node groups: explain a node, or pass --autoscaler-args nodes=MIN:MAX:NAME", shown)
 	}
 	return fmt.Sprintf("Cluster Autoscaler is running (%s) and has no disruption budgets; its node groups are listed in %s: %s", shown, StatusFile, check.Cut(s.StatusErr.Error(), 200))
 }

@@ -65,10 +65,13 @@ func (a *Membership) match() bool {
 	return found
 }
 
-// matchByName looks for the name of a group in the node's provider ID and labels.
+// matchByName takes the group that the node's provider ID, labels, name or instance type indicate.
 func (a *Membership) matchByName() bool {
 	groups := a.Status.Groups
-	tie, tied := autoscaler.TieOf(a.node.State.Node, groups)
+	tie, tied := a.matches.Ties[a.node.State.Node.Name]
+	if a.matches.Ties == nil {
+		tie, tied = autoscaler.TieOf(a.node.State.Node, groups)
+	}
 	if tied {
 		if len(tie.Groups) == 1 {
 			a.Group = &groups[tie.Groups[0]]
@@ -76,6 +79,12 @@ func (a *Membership) matchByName() bool {
 		means := "names node group " + groups[tie.Groups[0]].Name
 		if n := len(tie.Groups); n > 1 {
 			means = fmt.Sprintf("names %d node groups, %s the first", n, groups[tie.Groups[0]].Name)
+		}
+		if tie.Counted {
+			means = "the number of such nodes matches node group " + groups[tie.Groups[0]].Name
+			if len(tie.Groups) > 1 {
+				means = fmt.Sprintf("the number of such nodes matches %d node groups", len(tie.Groups))
+			}
 		}
 		a.Belongs, a.Tie = report.Likely, a.node.Field(tie.Field, check.Cut(tie.Value, 200), check.Cut(means, 300))
 		if tie.Exact {
@@ -92,28 +101,29 @@ func (a *Membership) matchByCount() bool {
 	}
 	a.Belongs, a.Tie = report.Possible, a.shown()
 	if a.StatusErr != nil {
-		// Without a status, a worker is assumed to be in a group.
-		if !ControlPlane(a.node.State.Node) {
+		// Without a status, a worker is assumed to be in a group, unless other nodes match the declared ones.
+		othersMatch := len(a.matches.Ties) > 0
+		if !ControlPlane(a.node.State.Node) && !othersMatch {
 			a.Belongs = report.Likely
 		}
-		return true
+		return !ControlPlane(a.node.State.Node) || !othersMatch
 	}
 	if len(a.Status.Groups) == 0 {
 		return false
 	}
 	var inGroups int64
-	full := a.perGroup != nil
+	full := a.matches.Counts != nil && a.node.in.NodesErr == nil
 	for i, g := range a.Status.Groups {
 		inGroups += max(0, min(g.Health.Total, 1<<32))
-		full = full && a.perGroup[i] >= g.Health.Total
+		full = full && a.matches.Counts[i] >= g.Health.Total
 	}
 	if full {
 		return false // other nodes fill every group
 	}
-	if len(a.Status.Groups) == 1 {
+	total := a.Status.Health.Total
+	if len(a.Status.Groups) == 1 && (inGroups == total || !ControlPlane(a.node.State.Node)) {
 		a.Group = &a.Status.Groups[0]
 	}
-	total := a.Status.Health.Total
 	counts := report.Evidence{Source: a.StatusSource(), Field: "status.clusterWide.health.nodeCounts.registered.total", Value: fmt.Sprint(total),
 		Means: fmt.Sprintf("%d of them in its %s", inGroups, check.Plural(len(a.Status.Groups), "node group"))}
 	countsAllNodes := a.node.in.NodesErr == nil && total > 0 && total == int64(len(a.node.in.Nodes))
@@ -126,14 +136,7 @@ func (a *Membership) matchByCount() bool {
 }
 
 // ControlPlane reports whether the node has a control plane role. Such a node is rarely in a node group.
-func ControlPlane(node *corev1.Node) bool {
-	for _, label := range []string{"node-role.kubernetes.io/control-plane", "node-role.kubernetes.io/master"} {
-		if _, ok := node.Labels[label]; ok {
-			return true
-		}
-	}
-	return false
-}
+func ControlPlane(node *corev1.Node) bool { return autoscaler.IsControlPlane(node) }
 
 // Unmanaged reports whether the autoscalers' objects were read, and neither autoscaler is known to manage the node.
 func (n *Node) Unmanaged() bool {

@@ -105,6 +105,9 @@ func hasHostPath(h placement.Hold) bool {
 	return slices.ContainsFunc(h.Volumes, func(v corev1.Volume) bool { return v.EmptyDir == nil })
 }
 
+// Disposable reports whether evicting a held pod loses no more than the emptyDirs of a replica.
+func (o *Overlay) Disposable(h placement.Hold) bool { return !hasHostPath(h) && o.replaceable(h.Pod) }
+
 func losesData(h placement.Hold) report.Cautions {
 	var names []string
 	for _, v := range h.Volumes {

@@ -56,3 +56,33 @@ func RaiseLimits(pool *karpenter.NodePool, limits corev1.ResourceList) FixOption
 		Steps: setInPool(pool.Name, limits, "limits"), Effect: "the limit then allows a replacement node",
 		Cautions: report.Warn(report.CautionSideEffect, fmt.Sprintf("NodePool %s can then grow to the new limit.", pool.Name))})
 }
+
+// AllowCheaperType widens the requirement that excludes a cheaper replacement. ok is false for an operator that cannot be widened.
+func AllowCheaperType(pool *karpenter.NodePool, x *placement.Exclusion) (fix FixOption, ok bool) {
+	r := pool.Spec.Template.Spec.Requirements[x.Index]
+	values, ok := allowing(r.NodeSelectorRequirement, x.Value)
+	path := fmt.Sprintf("/spec/template/spec/requirements/%d", x.Index)
+	ops := []change.Op{{Op: "test", Path: path + "/key", Value: r.Key}, {Op: "replace", Path: path + "/values", Value: values}}
+	if len(values) == 0 {
+		ops[1] = change.Op{Op: "remove", Path: path}
+	}
+	return poolFix(pool.Name, "allow "+x.Replacement.InstanceType, report.Remedy{
+		Summary: fmt.Sprintf("Unless the requirement is intended, allow %s.", x.Replacement.InstanceType), Steps: change.JSONPatch(change.NodePool(pool.Name), ops...),
+		Cautions: report.Warn(report.CautionSideEffect, "Karpenter may then use this size for any pod of the NodePool.")}), ok
+}
+
+// allowing are the values with which a requirement also allows one more.
+func allowing(r corev1.NodeSelectorRequirement, value string) ([]string, bool) {
+	number, err := strconv.Atoi(value)
+	switch r.Operator {
+	case corev1.NodeSelectorOpIn:
+		return append(slices.Clone(r.Values), value), true
+	case corev1.NodeSelectorOpNotIn:
+		return slices.DeleteFunc(slices.Clone(r.Values), func(v string) bool { return v == value }), true
+	case corev1.NodeSelectorOpGt:
+		return []string{strconv.Itoa(number - 1)}, err == nil && number > 0
+	case "Gte":
+		return []string{value}, err == nil
+	}
+	return nil, false
+}

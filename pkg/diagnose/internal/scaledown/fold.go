@@ -113,6 +113,8 @@ type PoolResult struct {
 	Capacity []report.NodePoolCapacity
 	// Now shows the currently allowed disruptions. Its text is empty if they are not known.
 	Now report.Figure
+	// Recent shows the latest disruptions with the budget that allowed each. Its text is empty without any.
+	Recent report.Figure
 	// Summary is nil unless all nodes and pods of a NodePool are known. Blocking has its blockers, that of the most freeable nodes first.
 	Summary  *report.PoolSummary
 	Blocking []Blocking

@@ -19,7 +19,8 @@ import (
 // from them.
 type Groups struct {
 	in *Cluster
-	// All are those of the status, in its order, with the nodes that are known to be in each. It is empty if there are too many to match.
+	// All are those of the status, in its order, with the nodes that are known to be in each, and then [Unmatched] if it has nodes.
+	// It is empty if there are too many to match.
 	All []placement.NodeGroup
 
 	common     placement.NodeGroup // what they share
@@ -27,6 +28,9 @@ type Groups struct {
 	simulated  *placement.Autoscaler
 	settlement *placement.Settlement
 }
+
+// Unmatched names the simulated group of the nodes that are in one of several groups. It may lose as many nodes as those groups together.
+const Unmatched = "(unmatched)"
 
 // GroupsOf returns the cluster's node groups, which it reads once.
 func GroupsOf(c *Cluster) *Groups {
@@ -62,17 +66,31 @@ func (g *Groups) read() {
 	if len(status) == 0 || c.TooManyTies(status) {
 		return
 	}
-	g.All = make([]placement.NodeGroup, len(status))
+	g.All = make([]placement.NodeGroup, len(status), len(status)+1) // of points into it
 	for i, name := range shortNames(status) {
 		g.All[i], g.of[&status[i]] = g.common, &g.All[i]
 		g.All[i].Name, g.All[i].Removable = name, int(min(status[i].Room(), math.MaxInt32))
 	}
+	unmatched := g.common
+	unmatched.Name = Unmatched
 	for _, n := range c.Nodes {
-		if m := c.NodeOf(n).Autoscaled(); m != nil && g.of[m.Group] != nil && m.Belongs != report.Possible {
+		switch m := c.NodeOf(n).Autoscaled(); {
+		case m.inKnownGroup():
 			group := g.of[m.Group]
 			group.Nodes = append(group.Nodes, n.Node.Name)
+		case m != nil && m.Belongs != report.Possible && !ControlPlane(n.Node):
+			unmatched.Nodes = append(unmatched.Nodes, n.Node.Name)
 		}
 	}
+	if len(unmatched.Nodes) == 0 {
+		return
+	}
+	for i, group := range status {
+		if missing := int(min(group.Health.Total, math.MaxInt32)) - len(g.All[i].Nodes); missing > 0 {
+			unmatched.Removable += min(missing, g.All[i].Removable)
+		}
+	}
+	g.All = append(g.All, unmatched)
 }
 
 // Known returns the simulator's inputs other than the nodes.

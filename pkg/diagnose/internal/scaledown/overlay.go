@@ -165,6 +165,11 @@ func (o *Overlay) editNode(e change.Edit) error {
 	o.MapNodes(func(n *disruption.Node) *disruption.Node {
 		edited := *n
 		switch {
+		case e.Type == change.TypeDelete:
+			if e.Kind != "NodeClaim" || n.NodeClaim == nil || n.NodeClaim.Name != e.Name {
+				return n
+			}
+			edited.Marked, err = true, nil
 		case e.Kind == "Node" && n.Node != nil && n.Node.Name == e.Name:
 			edited.Node, err = patched(n.Node, e)
 		case e.Kind == "NodeClaim" && n.NodeClaim != nil && n.NodeClaim.Name == e.Name:

@@ -16,11 +16,17 @@ import (
 type turnovers struct {
 	Cached
 	pools map[string]*turnover.Pool
+	// groups are those of Cluster Autoscaler, and named has the answer for each name that was asked for.
+	groups map[string]*turnover.Pool
+	named  map[string]*turnover.Pool
 }
 
-// TurnoverOf is nil for a node group, and for a NodePool from a file.
+// TurnoverOf returns that of a NodePool, or else of a node group. It is nil for a NodePool from a file.
 func TurnoverOf(c *Cluster, pool string) *turnover.Pool {
-	if c.Karpenter.Pools[pool] == nil || c.Stated(pool) {
+	if c.Karpenter.Pools[pool] == nil {
+		return groupTurnover(c, pool)
+	}
+	if c.Stated(pool) {
 		return nil
 	}
 	c.Once(&c.turnovers.Cached, func() {
@@ -38,10 +44,36 @@ func TurnoverOf(c *Cluster, pool string) *turnover.Pool {
 	return c.turnovers.pools[pool]
 }
 
-// Churns reports whether a NodePool's turnover is high. No fix may then add evictions in it.
+// groupTurnover is the highest of the groups that a name stands for, or nil.
+func groupTurnover(c *Cluster, name string) *turnover.Pool {
+	all := c.Autoscaler().Status.Groups
+	if name == "" || len(all) == 0 || c.TooManyTies(all) {
+		return nil
+	}
+	t := c.turnovers
+	if t.groups == nil {
+		t.groups, t.named = map[string]*turnover.Pool{}, map[string]*turnover.Pool{}
+		names := shortNames(all)
+		for i, p := range turnover.ReadGroups(c.Events, all, c.At) {
+			p.NodePool, t.groups[all[i].Name] = names[i], p
+		}
+	}
+	highest, known := t.named[name]
+	if !known {
+		for _, g := range GroupsNamed(c, name) {
+			if p := t.groups[g.Name]; highest == nil || p.PerDay > highest.PerDay {
+				highest = p
+			}
+		}
+		t.named[name] = highest
+	}
+	return highest
+}
+
+// Churns reports whether a pool's turnover is high and evicts pods. No fix may then add evictions in it.
 func Churns(c *Cluster, pool string) bool {
 	t := TurnoverOf(c, pool)
-	return t != nil && t.High
+	return t != nil && t.High && t.Reason != turnover.Empty
 }
 
 // Disruptions lists counts by reason, such as "14 Underutilized, 2 Empty".
@@ -53,7 +85,7 @@ func Disruptions(counts map[report.Reason]int) string {
 	return strings.Join(parts, ", ")
 }
 
-// AddTurnover completes the summary of a NodePool.
+// AddTurnover completes the summary of a NodePool or a node group.
 func AddTurnover(c *Cluster, pool string, to *report.PoolSummary) {
 	t := TurnoverOf(c, pool)
 	if t == nil {

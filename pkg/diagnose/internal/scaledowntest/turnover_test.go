@@ -98,7 +98,9 @@ func (w *world) explainPool(t *testing.T) report.Report {
 
 func TestTurnoverIsNotHigh(t *testing.T) {
 	shrunk, merged, rolled, grown, reclaimed := steady(2), steady(1), steady(5), steady(2), steady(3)
+	emptied := steady(2)
 	for ago := 50; ago > 10; ago -= 5 {
+		emptied.lived(0, "", ago, "Empty")
 		shrunk.lived(0, "", ago, "Underutilized")
 		merged.lived(0, "", ago, "Underutilized").lived(ago+1, "Underutilized", ago-5, "Underutilized")
 		rolled.lived(0, "", ago, "Drifted").lived(ago+1, "Drifted", 0, "")
@@ -111,14 +113,16 @@ func TestTurnoverIsNotHigh(t *testing.T) {
 	}
 	for name, w := range map[string]*world{
 		"quiet": steady(3), "shrinks once": shrunk, "merges nodes": merged, "one rollout": rolled, "grows": grown, "one wave of interruptions": reclaimed,
-		"only empty nodes":            steady(2).cycling("", "Empty"),
-		"a few loops in a large pool": steady(40).cycling("", "Underutilized"),
-		"a daily expiry":              steady(2, expiring(24*time.Hour)),
-		"only Jobs expire":            jobs,
-		"too young to expire twice":   steady(2, expiring(10*time.Hour), func(p *karpenter.NodePool) { p.CreationTimestamp = metav1.NewTime(now.Add(-15 * time.Hour)) }),
-		"history of a daily cycle":    steady(2).counted(20, 30, "underutilized", 30),
-		"history of a scale-down":     steady(2).counted(2, 1, "underutilized", 30),
-		"history of failed launches":  steady(2).counted(2, 30, "registration_timeout", 30),
+		"empty nodes without a launch":      emptied,
+		"a few empty loops in a large pool": steady(40).cycling("", "Empty"),
+		"history of empty nodes":            steady(2).counted(2, 30, "empty", 30),
+		"a few loops in a large pool":       steady(40).cycling("", "Underutilized"),
+		"a daily expiry":                    steady(2, expiring(24*time.Hour)),
+		"only Jobs expire":                  jobs,
+		"too young to expire twice":         steady(2, expiring(10*time.Hour), func(p *karpenter.NodePool) { p.CreationTimestamp = metav1.NewTime(now.Add(-15 * time.Hour)) }),
+		"history of a daily cycle":          steady(2).counted(20, 30, "underutilized", 30),
+		"history of a scale-down":           steady(2).counted(2, 1, "underutilized", 30),
+		"history of failed launches":        steady(2).counted(2, 30, "registration_timeout", 30),
 	} {
 		t.Run(name, func(t *testing.T) {
 			if found := codesOf(w.explainPool(t).Findings, report.HighTurnover); len(found) > 0 {

@@ -85,7 +85,7 @@ func atMinimum(g autoscaler.Group) bool { return g.Min > 0 && g.Size() > 0 && g.
 
 func (c Cluster) groupMinSize(g autoscaler.Group) report.Finding {
 	confidence := report.Proven
-	if c.Autoscaler().Stale(c.At) {
+	if c.Autoscaler().Stale(c.At) || g.Declared {
 		confidence = report.Likely
 	}
 	f := report.NewFinding(report.CAMinSize, confidence, GroupSubject(g),
@@ -96,6 +96,7 @@ func (c Cluster) groupMinSize(g autoscaler.Group) report.Finding {
 	f.Title = report.TitleNeeded
 	f.Arithmetic = fmt.Sprintf("%d target - %d minimum = %d removable", g.Size(), g.Min, g.Room())
 	how, _ := scaledown.HowToSet(c.Cluster, support.GroupMinSize, fmt.Sprint(g.Min-1))
+	how = strings.ReplaceAll(how, support.GroupMaximum, fmt.Sprint(g.Max))
 	f.Remedies = []report.Remedy{{Summary: check.Sentence(how) + ".",
 		Effect: "with a minimum of " + fmt.Sprint(g.Min-1) + " one node can be scaled down"}}
 	return f
@@ -107,6 +108,11 @@ func GroupSubject(g autoscaler.Group) report.Subject {
 
 // groupField is evidence from the autoscaler's status.
 func (c Cluster) groupField(g autoscaler.Group, field, value, means string) report.Evidence {
+	if g.Declared {
+		e := c.Autoscaler().Setting(autoscaler.FlagNodes, "", "declares the node group; "+check.Plural(g.Health.Total, "node")+" matched it")
+		e.Value = fmt.Sprintf("%d:%d:%s", g.Min, g.Max, check.Cut(g.Name, 200))
+		return e
+	}
 	return report.Evidence{Source: c.Autoscaler().StatusSource(), Field: "status.nodeGroups[" + check.Cut(g.Name, 200) + "]." + field, Value: value, Means: means}
 }
 

@@ -24,8 +24,11 @@ func init() {
 // Autoscaler 1.36, simulator/cluster.go: findPlaceFor).
 func noPlace(a *Node) []report.Finding {
 	need := a.verdict.Need
-	if need == nil || a.Belongs == report.Possible {
+	if need == nil {
 		return nil
+	}
+	if a.Belongs == report.Possible && needCode(need.Constraint) == report.VolumeZone {
+		return nil // the rules of drains report it
 	}
 	c, workload := need.Constraint, scaledown.WorkloadName(need.Pod)
 	f := report.NewFinding(needCode(c), check.Weaker(a.needConfidence(), a.Belongs), a.Subject(),
@@ -43,6 +46,9 @@ func noPlace(a *Node) []report.Finding {
 	case placement.ByResources:
 		f.Reason, f.Key, f.ShortFix = "InsufficientResource", c.Key, "lower the requests"
 		f.Figures = append(f.Figures, scaledown.LargestRequests(a.verdict.Pods, corev1.ResourceName(c.Key))...)
+		if r, ok := scaledown.LargerMachines(a.Membership); ok {
+			f.Remedies = []report.Remedy{r}
+		}
 		advise("No change is needed. The node can only be removed if its pods, or those on other nodes, request less.")
 	case placement.BySpread:
 		f.Key = workload
@@ -61,6 +67,10 @@ func noPlace(a *Node) []report.Finding {
 		advise("Run fewer replicas of %s, or remove the hostPort, which allows only one pod per node.", workload)
 	case placement.ByTaint:
 		f.Reason, f.Key, f.ShortFix = "UntoleratedTaint", c.Key, "tolerate the taint"
+		if fix, ok := scaledown.Fixes(a.Cluster.Cluster).TolerateSystemTaint(need); ok {
+			f.Remedies = scaledown.Remedies(fix)
+			break
+		}
 		advise("Keep the node, or let %s tolerate the taint %s if it can run on those nodes.", workload, check.Cut(c.Key, 100))
 	case placement.ByNodeAffinity:
 		f.Reason, f.Key, f.ShortFix = "NodeAffinity", c.Key, "loosen the node selector"

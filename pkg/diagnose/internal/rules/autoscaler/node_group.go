@@ -43,7 +43,7 @@ func (c Cluster) groupOpen(g autoscaler.Group) report.Finding {
 	s := c.Autoscaler()
 	atOnce, drained := max(0, s.Settings.ScaleDownParallelism), max(0, s.Settings.DrainParallelism)
 	confidence := s.FlagConfidence(autoscaler.FlagScaleDownParallelism)
-	if s.Stale(c.At) || c.EventsErr != nil {
+	if s.Stale(c.At) || c.EventsErr != nil || g.Declared {
 		confidence = report.Likely
 	}
 	f := report.NewFinding(report.BudgetsOpen, confidence, GroupSubject(g),
@@ -78,7 +78,10 @@ func (c Cluster) NodeGroup(name string, groups []*autoscaler.Group, find func(*s
 	complete := c.NodesErr == nil && c.PodsErr == nil
 	for _, g := range groups {
 		nodes := c.members(g)
-		members, complete = append(members, nodes...), complete && int64(len(nodes)) >= g.Health.Total
+		members = append(members, nodes...)
+		if f, lacks := c.notMatched(g, len(nodes)); lacks {
+			complete, result.Findings = false, append(doubtOpen(result.Findings), f)
+		}
 	}
 	for _, a := range members {
 		found := find(a.Node)
@@ -95,6 +98,7 @@ func (c Cluster) NodeGroup(name string, groups []*autoscaler.Group, find func(*s
 	if complete && len(members) > 0 {
 		result.Summary, result.Blocking = tally.Summary()
 		c.forecast(&result, subject, members)
+		scaledown.AddTurnover(c.Cluster, name, result.Summary)
 		weighMinimum(result.Findings, members)
 		if unpriced := scaledown.CountNodes(result.Summary, func(v report.NodeVerdict) bool { return v.HourlyCost == nil }); unpriced > 0 {
 			c.Gaps.AddText("prices of node groups", "no price for "+check.Plural(unpriced, "node"), "the cost of these nodes, and what removing them saves, is unknown", scaledown.PricesHint)
@@ -114,6 +118,47 @@ func (c Cluster) members(g *autoscaler.Group) (out []*Node) {
 		c.Gaps.AddText("nodes of node group "+check.Cut(g.Name, 200), fmt.Sprintf("the status counts %d, and %d were identified by provider ID or labels", g.Health.Total, len(out)), "blockers on the other nodes are unknown", "")
 	}
 	return out
+}
+
+// notMatched reports a group of which some nodes are not identified, and names the nodes that can be in it.
+func (c Cluster) notMatched(g *autoscaler.Group, matched int) (report.Finding, bool) {
+	var candidates []string
+	for _, node := range c.Nodes {
+		if a := c.Cluster.NodeOf(node).Autoscaled(); a != nil && a.Group == nil && !scaledown.ControlPlane(node.Node) {
+			candidates = append(candidates, node.Name())
+		}
+	}
+	sizeUnknown := g.Declared && matched == 0 && (g.Min > 0 || len(candidates) > 0)
+	if int64(matched) >= g.Health.Total && !sizeUnknown {
+		return report.Finding{}, false
+	}
+	headline := fmt.Sprintf("%d of its %s could not be identified", g.Health.Total-int64(matched), check.Plural(g.Health.Total, "node"))
+	if sizeUnknown {
+		headline = "none of its nodes could be identified"
+	}
+	why := "No provider ID, label, name or instance type ties them to the group."
+	if c.NodesErr != nil {
+		why = "The list of all nodes was not read."
+	}
+	f := report.NewFinding(report.ShrinkBlockerUnknown, report.Possible, GroupSubject(*g),
+		fmt.Sprintf("What keeps node group %s is not known: %s. %s", check.Cut(g.Name, 200), headline, why),
+		c.groupField(*g, "health.nodeCounts.registered.total", fmt.Sprint(g.Health.Total), fmt.Sprintf("%d were identified", matched)))
+	f.Reason, f.Headline, f.Figures = "NodesNotMatched", headline, []report.Figure{report.FigureCause.Row(why)}
+	if len(candidates) > 0 {
+		f.Remedies = []report.Remedy{{Summary: fmt.Sprintf("Explain the %s that can be in the group: %s.", check.Noun(len(candidates), "node"), scaledown.Some(candidates)),
+			Steps: change.Plugin(append([]string{"explain", "node"}, candidates[:min(len(candidates), scaledown.MostNamed)]...)...)}}
+	}
+	return f, true
+}
+
+// doubtOpen keeps the room above a group's minimum from standing as proof that its nodes can go.
+func doubtOpen(findings []report.Finding) []report.Finding {
+	for i := range findings {
+		if findings[i].Code == report.BudgetsOpen {
+			findings[i].Cap(report.Likely)
+		}
+	}
+	return findings
 }
 
 // ofGroup selects the node's findings for the report of its group. moot are the blockers of a node that is needed regardless.

@@ -37,6 +37,7 @@ func (p *Pool) BudgetFacts() report.NodePoolBudgets {
 		}
 		out.Reasons = append(out.Reasons, r)
 	}
+	out.Disruptions = p.disruptionFacts()
 	for _, c := range p.consumers() {
 		out.Consumers = append(out.Consumers, report.BudgetConsumer{Node: c.Node.Name(), Why: consumptions(c)})
 	}

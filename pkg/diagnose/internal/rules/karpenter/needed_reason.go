@@ -95,7 +95,7 @@ func (n *nodeCase) excludedByRequirement(f *report.Finding, d *need) {
 		return
 	}
 	r := n.pool.Object.Spec.Template.Spec.Requirements[x.Index]
-	values, ok := allowing(r.NodeSelectorRequirement, x.Value)
+	fix, ok := scaledown.AllowCheaperType(n.pool.Object, x)
 	if !ok {
 		return
 	}
@@ -105,29 +105,7 @@ func (n *nodeCase) excludedByRequirement(f *report.Finding, d *need) {
 	f.Summary += fmt.Sprintf(" Without requirement %s, it would be replaced by %s, saving %s.", rule, x.Replacement.InstanceType, scaledown.Monthly(x.Saving))
 	f.Figures = []report.Figure{report.FigureCause.Row(fmt.Sprintf("%s excludes %s", rule, x.Replacement.InstanceType))}
 	f.Because = append(f.Because, n.pool.Field(fmt.Sprintf("spec.template.spec.requirements[%d]", x.Index), rule, "excludes "+x.Replacement.InstanceType))
-	path := fmt.Sprintf("/spec/template/spec/requirements/%d", x.Index)
-	ops := []change.Op{{Op: "test", Path: path + "/key", Value: r.Key}, {Op: "replace", Path: path + "/values", Value: values}}
-	if len(values) == 0 {
-		ops[1] = change.Op{Op: "remove", Path: path}
-	}
-	f.Remedies = []report.Remedy{{Summary: fmt.Sprintf("Unless the requirement is intended, allow %s.", x.Replacement.InstanceType), Steps: change.JSONPatch(change.NodePool(n.pool.Object.Name), ops...),
-		Cautions: report.Warn(report.CautionSideEffect, "Karpenter may then use this size for any pod of the NodePool.")}}
-}
-
-// allowing are the values with which a requirement also allows one more.
-func allowing(r corev1.NodeSelectorRequirement, value string) ([]string, bool) {
-	number, err := strconv.Atoi(value)
-	switch r.Operator {
-	case corev1.NodeSelectorOpIn:
-		return append(slices.Clone(r.Values), value), true
-	case corev1.NodeSelectorOpNotIn:
-		return slices.DeleteFunc(slices.Clone(r.Values), func(v string) bool { return v == value }), true
-	case corev1.NodeSelectorOpGt:
-		return []string{strconv.Itoa(number - 1)}, err == nil && number > 0
-	case "Gte":
-		return []string{value}, err == nil
-	}
-	return nil, false
+	f.Remedies = scaledown.Remedies(fix)
 }
 
 // podsFitNowhere: a pod fits on no other node, and no NodePool can launch one for it.

@@ -104,6 +104,10 @@ func newNodeOf(c *facts.Pod, w Wait) (n newNode) {
 		if m := nominatedNode().FindStringSubmatch(text); m != nil {
 			n.remedy = report.Remedy{Summary: fmt.Sprintf("Check why the scheduler rejects %s, which Karpenter nominated for this pod.", m[1]), Steps: whatIf(c, "--node", m[1])}
 		}
+		if s := scaledown.ShortfallOfClaim(c.Snap, m[1], c.Object); s != nil {
+			n.says, n.remedy, n.because = s.Text(), s.Remedies()[0], append(n.because, s.Evidence()...)
+			n.headline, n.shortFix = "each new node is smaller than its NodeClaim", n.remedy.Short
+		}
 	} else if m := grownGroup().FindStringSubmatch(text); m != nil && !nodeCreatedSince(c, *says) {
 		n.headline = fmt.Sprintf("a new node was requested %s ago and has not joined", check.Lasted(c.At.Sub(facts.LastSeen(*says))))
 		n.remedy = report.Remedy{Summary: fmt.Sprintf("Check with the cloud provider why the new instance of node group %s did not launch, or in its log why it has not joined.", m[1])}

@@ -47,12 +47,14 @@ func (p churning) brakes() []report.Remedy {
 	default:
 		out = []report.Remedy{{Summary: "No event records the reason: the nodes expired, were repaired, or were deleted by another program. Karpenter's metrics tell these apart.",
 			Short: "check the history", Steps: change.Plugin("explain", "nodepool", p.NodePool, "--since", "24h")}}
-		if p.Source == turnover.FromHistory {
+		if len(p.OtherLabels) > 0 {
+			out = []report.Remedy{{Summary: "Search Karpenter's log for that reason, and look it up in the provider's documentation.", Short: "look up the reason"}}
+		} else if p.Source == turnover.FromHistory {
 			out = []report.Remedy{{Summary: "The instances were terminated outside of Karpenter. Check the cloud provider's audit log, and Karpenter's interruption handling.", Short: "find what deletes nodes"}}
 		}
 	}
 	if len(out) == 0 {
-		return []report.Remedy{{Summary: "No further change is needed: the NodePool's current settings do not allow this rate. The count falls as the disruptions age.", Short: "wait: already slowed"}}
+		return alreadySlowed()
 	}
 	return out
 }
@@ -171,4 +173,8 @@ func (p churning) longerExpiry() []report.Remedy {
 		Effect:   "new nodes expire after " + text,
 		Cautions: report.Warn(report.CautionRestart, "Existing nodes drift and are replaced once more."),
 	}, 0)
+}
+
+func alreadySlowed() []report.Remedy {
+	return []report.Remedy{{Summary: "Wait: the pool's current settings do not allow this rate, so the count falls as the disruptions age.", Short: "wait: already slowed"}}
 }

@@ -21,7 +21,7 @@ import (
 // Codes are those that the package reports.
 var Codes = []report.Code{report.HighTurnover}
 
-// churning is a NodePool with high turnover.
+// churning is a pool with high turnover. object is nil for a node group.
 type churning struct {
 	*turnover.Pool
 	cluster *scaledown.Cluster
@@ -32,11 +32,15 @@ type churning struct {
 // that add evictions.
 func Combine(c *scaledown.Cluster, pool string) func([]report.Finding) []report.Finding {
 	return func(findings []report.Finding) []report.Finding {
-		if !scaledown.Churns(c, pool) {
+		t := scaledown.TurnoverOf(c, pool)
+		if t == nil || !t.High {
 			return findings
 		}
-		p := churning{scaledown.TurnoverOf(c, pool), c, c.Karpenter.Pools[pool]}
-		return append(p.withhold(findings), p.finding())
+		p := churning{t, c, c.Karpenter.Pools[pool]}
+		if scaledown.Churns(c, pool) {
+			findings = p.withhold(findings)
+		}
+		return append(findings, p.finding())
 	}
 }
 
@@ -45,7 +49,8 @@ func (p churning) finding() report.Finding {
 	window := scaledown.Span(p.Window())
 	confidence, because := report.Likely, p.Removals
 	reasonInferred := p.Source != turnover.FromHistory && (p.Reason == turnover.Deleted || p.Reason == turnover.Expired)
-	if p.Recorded && !p.ByExpiry && !reasonInferred {
+	// No event names the group of a removed node.
+	if counted := p.Recorded && !p.ByExpiry; counted && !reasonInferred && !p.NodeGroup {
 		confidence = report.Proven
 	}
 	if p.Source == turnover.FromHistory {
@@ -57,6 +62,14 @@ func (p churning) finding() report.Finding {
 		because = append(because[:len(because):len(because)], facts.EventEvidence(*last, "pod "+last.InvolvedObject.Name+", the last of "+strconv.Itoa(n)))
 	}
 	headline := fmt.Sprintf("%s disrupted in %s: %s", check.Plural(p.disrupted(), "node"), window, scaledown.Disruptions(p.Nodes))
+	subject, title, withheld := report.Subject{Kind: "NodePool", Name: p.NodePool}, "NodePool", " Fixes that add evictions are withheld."
+	if p.NodeGroup {
+		subject.Kind, title = "NodeGroup", "Node group"
+		headline = fmt.Sprintf("%s removed and %d added in %s", check.Plural(p.disrupted(), "node"), p.Launched, window)
+	}
+	if p.Reason == turnover.Empty {
+		withheld = ""
+	}
 	arithmetic := fmt.Sprintf("%s / %s × 24h / %s = %s", check.Plural(p.Replaced, "replacement"), check.Plural(max(p.Size, 1), "node"), window, number(p.PerDay))
 	if p.ByExpiry {
 		age := p.object.Spec.Template.Spec.ExpireAfter
@@ -67,17 +80,22 @@ func (p churning) finding() report.Finding {
 	if len(because) == 0 {
 		because = []report.Evidence{{Source: "api:nodeclaims.karpenter.sh", Field: "metadata.deletionTimestamp", Value: "set on " + check.Plural(p.disrupted(), "NodeClaim"), At: metav1.NewTime(p.cluster.At)}}
 	}
-	f := report.NewFinding(report.HighTurnover, confidence, report.Subject{Kind: "NodePool", Name: p.NodePool},
-		fmt.Sprintf("NodePool %s has high turnover: %s. That is %s; the threshold is %s, because %s. Fixes that add evictions are withheld.",
-			p.NodePool, headline, rate, number(p.Threshold), p.whyThreshold()), because...)
+	f := report.NewFinding(report.HighTurnover, confidence, subject,
+		fmt.Sprintf("%s %s has high turnover: %s. That is %s; the threshold is %s, because %s.%s",
+			title, p.NodePool, headline, rate, number(p.Threshold), p.whyThreshold(), withheld), because...)
 	f.Reason, f.Headline, f.Arithmetic, f.Harm = p.Reason, check.Headline(headline), arithmetic, p.PerDay
-	f.Figures = []report.Figure{report.FigureCause.Row(p.cause()), {Name: "rate", Text: fmt.Sprintf("%s (threshold: %s)", rate, number(p.Threshold))}}
+	var cause string
+	if p.relaunches() {
+		cause = p.explainRelaunches(&f)
+	} else {
+		cause, f.Remedies = p.cause(), p.brakes()
+	}
+	f.Figures = []report.Figure{report.FigureCause.Row(cause), {Name: "rate", Text: fmt.Sprintf("%s (threshold: %s)", rate, number(p.Threshold))}}
 	for _, figure := range []report.Figure{p.workloads(), p.recurrence()} {
 		if figure.Text != "" {
 			f.Figures = append(f.Figures, figure)
 		}
 	}
-	f.Remedies = p.brakes()
 	return f
 }
 
@@ -126,6 +144,9 @@ func (p churning) cause() string {
 			return "node repair; a budget would only keep unhealthy nodes longer"
 		}
 		return "node repair, which no disruption budget can limit"
+	}
+	if len(p.OtherLabels) > 0 {
+		return "a reason that this version does not know: " + check.Cut(scaledown.Some(p.OtherLabels), 100)
 	}
 	return "forceful deletion, which no disruption budget can limit"
 }

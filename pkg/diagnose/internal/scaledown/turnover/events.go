@@ -51,6 +51,28 @@ func (p *Pool) countEvents(lives []*life, at time.Time) {
 	slices.SortStableFunc(launches, func(a, b *life) int { return a.launched.Compare(b.launched) })
 	p.Launched, p.Size, p.Type = len(launches), peak(lives, from, p.Recorded), commonType(launches)
 
+	for _, l := range removals {
+		p.Recent = append(p.Recent, l.disruption())
+	}
+	p.judgeEvictions(lives, removals, launches)
+	if !p.High && p.Nodes[Empty] > 0 && !p.shrank(lives, removals) {
+		p.judgeRelaunches(findLoops(Empty, removals, launches), p.Nodes[Empty])
+	}
+}
+
+// judgeRelaunches is for nodes that are removed as unneeded, which is a loop only if a launch follows soon.
+func (p *Pool) judgeRelaunches(l loops, removed int) {
+	if l.relaunched < LeastLoops {
+		return
+	}
+	if p.judge(l.reason, removed, hourlyThreshold); p.High {
+		p.Loops, p.Relaunched, p.Removals = l.relaunched, l.relaunched, l.quoted
+		p.LongestGap, p.ShortestLife, p.Idle = l.longestGap, cmp.Or(l.shortestLife, Soon), float64(l.absent)/float64(p.Window())
+	}
+}
+
+// judgeEvictions is for the reasons that move pods.
+func (p *Pool) judgeEvictions(lives, removals, launches []*life) {
 	var most loops
 	for _, reason := range Reasons(p.Nodes) {
 		if l := findLoops(reason, removals, launches); p.evicts(reason) && l.count > most.count {
@@ -132,15 +154,17 @@ func commonType(launches []*life) (name string) {
 type loops struct {
 	reason report.Reason
 	// count is all of them, and relaunched those after which pending pods needed a new node. absent is the time between the two.
-	count, relaunched int
-	absent            time.Duration
-	quoted            []report.Evidence
+	count, relaunched  int
+	absent, longestGap time.Duration
+	// shortestLife is zero if no launch of a removed node is recorded.
+	shortestLife time.Duration
+	quoted       []report.Evidence
 }
 
 func findLoops(reason report.Reason, removals, launches []*life) loops {
 	out := loops{reason: reason}
 	// A node that expired or drifted is always replaced, so only the removal of its replacement is a loop.
-	relaunches := reason == Underutilized || reason == Interrupted || reason == Unhealthy
+	relaunches := slices.Contains([]report.Reason{Underutilized, Interrupted, Unhealthy, Empty, ScaleDown}, reason)
 	launches = slices.DeleteFunc(slices.Clone(launches), func(l *life) bool { return l.replaces != "" })
 	var first, lastLaunch time.Time
 	for _, l := range removals {
@@ -159,12 +183,16 @@ func findLoops(reason report.Reason, removals, launches []*life) loops {
 		if followed {
 			lastLaunch = launches[0].launched
 			out.relaunched, out.absent = out.relaunched+1, out.absent+lastLaunch.Sub(l.removed)
+			out.longestGap = max(out.longestGap, lastLaunch.Sub(l.removed))
+		}
+		if age := l.removed.Sub(l.launched); !l.launched.IsZero() && age > 0 {
+			out.shortestLife = min(age, cmp.Or(out.shortestLife, age))
 		}
 		if followed || l.replaces == reason || l.launched.After(first) {
 			out.count++
 		}
 		if l.event != nil {
-			out.quoted = append(out.quoted, facts.EventEvidence(*l.event, "NodeClaim "+l.name))
+			out.quoted = append(out.quoted, facts.EventEvidence(*l.event, l.event.InvolvedObject.Kind+" "+l.name))
 		}
 	}
 	out.quoted = out.quoted[max(0, len(out.quoted)-maxQuoted):]

@@ -8,11 +8,17 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// metricReasons are the values of the label reason of karpenter_nodeclaims_disrupted_total for nodes that ran. The others, such as
-// registration_timeout, are failed launches.
+// failedLaunches are the values of the label reason of karpenter_nodeclaims_disrupted_total for NodeClaims that never ran a pod.
+var failedLaunches = []string{"insufficient_capacity", "nodeclass_not_ready", "registration_timeout", "launch_timeout", "liveness"}
+
+// metricReasons are the other known values, in lower case: Karpenter 1.0 and 1.1 capitalize some. In 1.1 and 1.2, repair gives the type
+// of the node's condition.
 var metricReasons = map[string]report.Reason{
 	"underutilized": Underutilized, "empty": Empty, "drifted": Drifted, "expired": Expired, "unhealthy": Unhealthy, "garbage_collected": Deleted,
 	"spot_interrupted": Interrupted, "scheduled_change": Interrupted, "instance_stopped": Interrupted, "instance_terminated": Interrupted,
+	"capacity_reservation_interrupted": Interrupted, "instance_status_failure": Interrupted, "instance_status": Interrupted, "system_status": Interrupted,
+	"event_status": Interrupted, "ready": Unhealthy, "accelerated_hardware_ready": Unhealthy, "container_runtime_ready": Unhealthy, "kernel_ready": Unhealthy,
+	"networking_ready": Unhealthy, "storage_ready": Unhealthy,
 }
 
 // countHistory replaces the counts of the events, unless only those are high: a long time range hides turnover that has just begun.
@@ -25,10 +31,13 @@ func (p *Pool) countHistory(h *prometheus.Karpenter) {
 	past.Size, past.Idle = cmp.Or(int(counts.PeakNodes), p.Size), counts.PeakNodes-counts.MeanNodes
 	evicting := 0
 	for label, nodes := range counts.Disrupted {
-		reason, ran := metricReasons[label]
-		if !ran {
+		if slices.Contains(failedLaunches, strings.ToLower(label)) {
 			past.Launched = max(0, past.Launched-nodes)
 			continue
+		}
+		reason, known := metricReasons[strings.ToLower(label)]
+		if !known {
+			reason, past.OtherLabels = Deleted, append(past.OtherLabels, label)
 		}
 		if past.Nodes[reason] += nodes; p.evicts(reason) {
 			evicting += nodes
@@ -37,6 +46,7 @@ func (p *Pool) countHistory(h *prometheus.Karpenter) {
 	for reason := range counts.Drifted {
 		past.Drift = append(past.Drift, reason)
 	}
+	slices.Sort(past.OtherLabels)
 	slices.Sort(past.Drift)
 	past.Drift = slices.Compact(past.Drift)
 	// In a short time range, one rollout would reach the rate.

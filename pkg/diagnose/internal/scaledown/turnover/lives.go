@@ -160,3 +160,12 @@ func readLives(in Input) []*life {
 	}
 	return out
 }
+
+func (l *life) disruption() Disruption {
+	d := Disruption{NodeClaim: l.name, At: l.removed, Reason: l.reason,
+		Evidence: report.Evidence{Source: "api:nodeclaims.karpenter.sh/" + l.name, Field: "metadata.deletionTimestamp", Value: l.removed.UTC().Format(time.RFC3339)}}
+	if l.event != nil {
+		d.Evidence = facts.EventEvidence(*l.event, "NodeClaim "+l.name)
+	}
+	return d
+}

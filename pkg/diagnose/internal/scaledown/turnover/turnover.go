@@ -1,4 +1,4 @@
-// Package turnover counts how often Karpenter replaces the nodes of a NodePool, and decides whether that is high. Rules, and the
+// Package turnover counts how often an autoscaler replaces the nodes of a NodePool or a node group, and decides whether that is high. Rules, and the
 // search of plan, ask it before they offer a fix that adds evictions.
 package turnover
 
@@ -74,6 +74,13 @@ type Pool struct {
 	// Relaunched counts the loops in which a new node followed a removal, and Type is the instance type of all recent nodes, if they have one.
 	Relaunched int
 	Type       string
+	// LongestGap is the longest time from a removal to the launch that followed it. ShortestLife is the least age at which a node of
+	// the loops was removed.
+	LongestGap, ShortestLife time.Duration
+	// Recent are the disruptions that events and NodeClaims show, the oldest first.
+	Recent []Disruption
+	// OtherLabels are the reasons in Karpenter's metrics that are not known, and count as Deleted.
+	OtherLabels []string
 	// Stockouts counts the launches that failed for lack of capacity.
 	Stockouts int
 	// Idle is the mean number of nodes that consolidation saved between a removal and the next launch.
@@ -87,6 +94,14 @@ type Pool struct {
 	Removals []report.Evidence
 	// Evictions are sorted by time.
 	Evictions []Eviction
+}
+
+// Disruption is the removal of a NodeClaim.
+type Disruption struct {
+	NodeClaim string
+	At        time.Time
+	Reason    report.Reason
+	Evidence  report.Evidence
 }
 
 // Window is the length of the time range.

@@ -1,0 +1,170 @@
+package karpenter
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown/turnover"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/budget"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+func init() { budgetRule(disruptedInWindow, report.DisruptedInWindow) }
+
+// recent are the pool's disruptions that events and NodeClaims still show, the oldest first.
+func (p *Pool) recent() []turnover.Disruption {
+	if t := scaledown.TurnoverOf(p.Cluster.Cluster, p.Object.Name); t != nil {
+		return t.Recent
+	}
+	return nil
+}
+
+// budgeted reports whether budgets limit disruptions for a reason.
+func (p *Pool) budgeted(reason report.Reason) bool {
+	_, limited := p.stateOf(karpenter.Reason(reason))
+	return limited
+}
+
+// allowanceFor evaluates today's budgets and size at the time of a disruption.
+func (p *Pool) allowanceFor(d turnover.Disruption) budget.Allowance {
+	return p.Spec.Allowed(karpenter.Reason(d.Reason), max(1, p.counted(p.Usage(karpenter.Reason(d.Reason)))), d.At)
+}
+
+// maxDisruptionFacts bounds the disruptions that a report lists.
+const maxDisruptionFacts = 50
+
+func (p *Pool) disruptionFacts() (out []report.BudgetDisruption) {
+	recent := p.recent()
+	for _, d := range recent[max(0, len(recent)-maxDisruptionFacts):] {
+		fact := report.BudgetDisruption{NodeClaim: d.NodeClaim, At: metav1.NewTime(d.At), Reason: d.Reason, Budgeted: p.budgeted(d.Reason)}
+		if fact.Budgeted {
+			fact.DecidedBy = p.allowanceFor(d).DecidedBy
+		}
+		out = append(out, fact)
+	}
+	return out
+}
+
+// allowedBy says what let a disruption happen.
+func (p *Pool) allowedBy(d turnover.Disruption) string {
+	if !p.budgeted(d.Reason) {
+		return "which no budget limits"
+	}
+	switch a := p.allowanceFor(d); {
+	case a.Err != nil, a.Allowed <= 0:
+		return "which the present budgets would not allow"
+	case len(a.DecidedBy) == 0:
+		return "with no budget in force"
+	default:
+		return fmt.Sprintf("allowed by budgets[%d]=%s", a.DecidedBy[0], check.Cut(p.Spec.Budgets[a.DecidedBy[0]].Nodes, 12))
+	}
+}
+
+// disruptionsFigure counts disruptions by reason and by the budget in force, each with its latest time. It has no text without any.
+func (p *Pool) disruptionsFigure(all []turnover.Disruption) report.Figure {
+	type kind struct {
+		reason report.Reason
+		why    string
+	}
+	var latest []turnover.Disruption
+	counts := map[kind]int{}
+	for _, d := range slices.Backward(all) {
+		k := kind{d.Reason, p.allowedBy(d)}
+		if counts[k]++; counts[k] == 1 {
+			latest = append(latest, d)
+		}
+	}
+	var parts []string
+	for _, d := range latest[:min(len(latest), scaledown.MostNamed)] {
+		why := p.allowedBy(d)
+		nodes := counts[kind{d.Reason, why}]
+		parts = append(parts, fmt.Sprintf("%d %s%s %s, %s", nodes, d.Reason, check.Verb(nodes, " at", ", last at"), p.Clock(d.At), why))
+	}
+	return report.Figure{Name: "removed", Text: strings.Join(parts, "; ")}
+}
+
+// blockingWindow is the index of a scheduled budget of 0 that was active during a disruption and does not cover its reason, or -1.
+func (p *Pool) blockingWindow(d turnover.Disruption) int {
+	if p.budgeted(d.Reason) && p.allowanceFor(d).Allowed <= 0 {
+		return -1 // the budgets have changed since
+	}
+	for _, i := range p.windows() {
+		b := &p.Spec.Budgets[i]
+		_, ends := b.NextChange(d.At)
+		if active, _ := b.Active(d.At); active && ends && isZero(b.Nodes) {
+			return i
+		}
+	}
+	return -1
+}
+
+// disruptedInWindow answers "why was that allowed?" for nodes that were removed while a window allowed 0. Only budgets asks that:
+// to explain nodepool, a removal is what the user wants.
+func disruptedInWindow(p *Pool) []report.Finding {
+	if !p.WithoutPods || p.hasInvalid() {
+		return nil
+	}
+	inside := slices.DeleteFunc(slices.Clone(p.recent()), func(d turnover.Disruption) bool { return p.blockingWindow(d) < 0 })
+	if len(inside) == 0 {
+		return nil
+	}
+	last := inside[len(inside)-1]
+	i := p.blockingWindow(last)
+	inside = slices.DeleteFunc(inside, func(d turnover.Disruption) bool { return p.blockingWindow(d) != i })
+	removed := p.disruptionsFigure(inside)
+	f := report.NewFinding(report.DisruptedInWindow, report.Likely, p.Subject(),
+		fmt.Sprintf("NodePool %s removed %s while %s was active: %s.", p.Object.Name, check.Plural(len(inside), "node"), p.budgetText(i), removed.Text),
+		append(p.BudgetEvidence([]int{i}, "was active"), last.Evidence)...)
+	f.Headline, f.Key = check.Plural(len(inside), "node")+" removed inside a window that allows 0", budgetPath(i, "")
+	window := fmt.Sprintf("budgets[%d]", i)
+	if text := p.windowText(&p.Spec.Budgets[i]); text != "" {
+		window += " (" + text + ")"
+	}
+	var open []karpenter.Reason
+	for _, d := range inside {
+		if reason := karpenter.Reason(d.Reason); p.budgeted(d.Reason) && !slices.Contains(open, reason) {
+			open = append(open, reason)
+		}
+	}
+	if len(open) == 0 {
+		f.Reason, f.Remedies = "NotBudgeted", notBudgetedAdvice(last.Reason)
+		f.Figures = []report.Figure{removed, report.FigureCause.Row(window + " cannot delay expiration, interruptions or deletions")}
+		return []report.Finding{f}
+	}
+	f.Reason, f.Remedies = "ReasonNotListed", p.closeWindowFor(i, open, inside)
+	f.Figures = []report.Figure{removed, report.FigureCause.Row(fmt.Sprintf("%s does not list %s among its reasons", window, joinReasons(open)))}
+	return []report.Finding{f}
+}
+
+func notBudgetedAdvice(reason report.Reason) []report.Remedy {
+	switch reason {
+	case turnover.Expired:
+		return []report.Remedy{{Summary: "Set expireAfter: Never in the NodePool, and renew its nodes by drift, which the window does limit.", Short: "replace nodes by drift"}}
+	case turnover.Interrupted:
+		return []report.Remedy{{Summary: "Run the pods that must not move in the window on on-demand nodes.", Short: "use on-demand nodes"}}
+	}
+	return []report.Remedy{{Summary: "Check the audit log and Karpenter's log for what deleted the nodes.", Short: "find what deletes nodes"}}
+}
+
+// closeWindowFor adds reasons to a budget of 0, which can only lower what the budgets allow.
+func (p *Pool) closeWindowFor(i int, reasons []karpenter.Reason, inside []turnover.Disruption) []report.Remedy {
+	steps, after := p.editBudgets([]budgetEdit{{index: i, reasons: slices.Concat(p.Spec.Budgets[i].Reasons, reasons)}})
+	r := report.Remedy{Summary: fmt.Sprintf("If no node may be removed in that window, add %s to the reasons of budgets[%d].", joinReasons(reasons), i), Short: "add the reason", Steps: steps,
+		Cautions: report.Warn(report.CautionSideEffect, "Such nodes are then kept, and billed, until the window ends.")}
+	blocked := 0
+	for _, d := range inside {
+		if p.budgeted(d.Reason) && after.Allowed(karpenter.Reason(d.Reason), manyNodes, d.At).Allowed <= 0 {
+			blocked++
+		}
+	}
+	if blocked > 0 {
+		r.Check = &report.Check{Outcome: report.Clears, Detail: fmt.Sprintf("Evaluated: the changed budgets block %d of these %s.", blocked, check.Plural(len(inside), "removal"))}
+	}
+	return []report.Remedy{r}
+}

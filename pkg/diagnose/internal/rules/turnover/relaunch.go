@@ -1,0 +1,137 @@
+package turnover
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown/turnover"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
+	"github.com/noderes/kubectl-noderes/pkg/internal/support"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// Keys of the causes for which nodes are removed and launched again.
+const (
+	keyShortTimer  = "ShortTimer"
+	keyPendingPod  = "PendingPod"
+	keySmallerNode = "SmallerNode"
+)
+
+// relaunches reports whether the pool's nodes are removed as unneeded and then needed again, as opposed to being replaced.
+func (p churning) relaunches() bool { return p.Reason == turnover.Empty || p.Reason == turnover.ScaleDown }
+
+// explainRelaunches sets the key, the cause and the fixes of such a loop.
+func (p churning) explainRelaunches(f *report.Finding) (cause string) {
+	pod := p.neverScheduled()
+	if pod == nil {
+		f.Key, f.Remedies = keyShortTimer, p.outlastCycle()
+		name, wait := p.timer()
+		if wait > p.ShortestLife {
+			return fmt.Sprintf("the load returned within %s of each removal", scaledown.Span(p.LongestGap))
+		}
+		return fmt.Sprintf("%s is %s, and the load returns within %s of a removal", name, scaledown.Span(wait), scaledown.Span(p.LongestGap))
+	}
+	cause = "Each node is launched for pod " + scaledown.PodName(pod) + ", which stays Pending."
+	if s := scaledown.ShortfallOf(p.cluster.Nodes, p.NodePool, pod); s != nil {
+		f.Key, f.Remedies, f.Because = keySmallerNode, s.Remedies(), append(s.Evidence(), f.Because...)
+		return cause + " " + s.Text()
+	}
+	f.Key = keyPendingPod
+	f.Because = append([]report.Evidence{scaledown.PodField(pod, "status.phase", string(corev1.PodPending), "several new nodes were launched for it")}, f.Because...)
+	f.Remedies = []report.Remedy{{Summary: "Find out why the scheduler rejects the new nodes for this pod. A longer timer would only keep more empty nodes.",
+		Short: "fix the pending pod", Steps: change.ExplainPod(pod.Namespace, pod.Name)}}
+	return cause
+}
+
+var nominatedClaim = regexp.MustCompile(`nodeclaim/([a-z0-9.-]+)-[a-z0-9]{5}\b`)
+
+// neverScheduled is a Pending pod for which the autoscaler has launched nodes of the pool again and again.
+func (p churning) neverScheduled() *corev1.Pod {
+	c := p.cluster
+	for i := range c.Pods {
+		pod := &c.Pods[i]
+		if pod.Spec.NodeName != "" || !facts.Active(pod) {
+			continue
+		}
+		launches := 0
+		for _, e := range c.EventsOn("Pod", pod.Name) {
+			// A StatefulSet's earlier pod has the same name.
+			if e.InvolvedObject.Namespace == pod.Namespace && !facts.FirstSeen(e).Before(pod.CreationTimestamp.Time) {
+				launches += p.launchesIn(e)
+			}
+		}
+		if launches >= turnover.LeastLoops {
+			return pod
+		}
+	}
+	return nil
+}
+
+// launchesIn counts the launches in the pool that a pod's event records.
+func (p churning) launchesIn(e corev1.Event) int {
+	if p.NodeGroup {
+		if e.Reason == "TriggeredScaleUp" && strings.Contains(e.Message, p.NodePool+" ") {
+			return int(max(e.Count, 1))
+		}
+		return 0
+	}
+	if m := nominatedClaim.FindStringSubmatch(e.Message); e.Reason == "Nominated" && m != nil && m[1] == p.NodePool {
+		return 1
+	}
+	return 0
+}
+
+// timer is the setting for which an unneeded node is kept.
+func (p churning) timer() (name string, wait time.Duration) {
+	if p.NodeGroup {
+		return "--" + autoscaler.FlagUnneededTime, p.cluster.Autoscaler().Settings.UnneededTime
+	}
+	return "consolidateAfter", p.object.Disruption().ConsolidateAfter.Duration
+}
+
+// pauses are the timers that are proposed to bridge a pause of the load.
+var pauses = []time.Duration{5 * time.Minute, 10 * time.Minute, 15 * time.Minute, 30 * time.Minute, time.Hour, 2 * time.Hour}
+
+// outlastCycle proposes a timer of twice the longest pause of the load. It also exceeds the shortest life of a node, by which a later
+// run recognizes that it was raised.
+func (p churning) outlastCycle() []report.Remedy {
+	name, wait := p.timer()
+	disabled := !p.NodeGroup && !p.object.Disruption().ConsolidateAfter.Set
+	switch {
+	case wait > p.ShortestLife, disabled:
+		return alreadySlowed()
+	case p.cluster.PodsErr != nil:
+		return []report.Remedy{{Summary: "Explain the pool, which also reads the pods: a Pending pod can cause this loop, and then no timer ends it.",
+			Short: "explain the pool", Steps: change.Plugin("explain", "nodepool", p.NodePool)}}
+	}
+	i := slices.IndexFunc(pauses, func(d time.Duration) bool { return d >= 2*(wait+p.LongestGap) && d > p.ShortestLife })
+	longer := 2 * (wait + p.LongestGap).Round(time.Minute)
+	if i >= 0 {
+		longer = pauses[i]
+	}
+	text := scaledown.Span(longer)
+	r := report.Remedy{Summary: fmt.Sprintf("Raise %s from %s to %s, so that a node outlasts the pause of its load.", name, scaledown.Span(wait), text), Short: "raise " + name,
+		Cautions: report.Warn(report.CautionSideEffect, "Every unneeded node is then kept for "+text+".")}
+	if !p.NodeGroup {
+		r.Steps = p.set(text, "disruption", "consolidateAfter")
+		return p.checked(r, p.Idle)
+	}
+	how, settable := scaledown.HowToSet(p.cluster, support.Feature(autoscaler.FlagUnneededTime), text)
+	switch r.Steps = scaledown.SetAutoscalerFlag(p.cluster, autoscaler.FlagUnneededTime, text); {
+	case !settable:
+		return []report.Remedy{{Summary: fmt.Sprintf("Raise the node group's minimum size to %d while the load recurs: the provider has no setting for the timer.", p.Size), Short: "raise the minimum size"}}
+	case r.Steps == nil:
+		r.Summary = fmt.Sprintf("To let a node outlast the pause of its load, %s.", how)
+	default:
+		r.Check = &report.Check{Outcome: report.Clears, Detail: fmt.Sprintf("Compared with the events: the longest pause was %s, so none of the %d nodes would have been added again.", scaledown.Span(wait+p.LongestGap), p.Relaunched)}
+	}
+	return []report.Remedy{scaledown.ToWriter(p.cluster, r)}
+}

@@ -1,0 +1,75 @@
+package scaledown
+
+import (
+	"fmt"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// IsAddon reports whether the cluster's provider reconciles a workload, so that users cannot change it anywhere.
+func IsAddon(c *Cluster, o change.Object) bool {
+	w := c.allWorkloads()[o]
+	return w != nil && w.Meta != nil && w.Meta.Labels["addonmanager.kubernetes.io/mode"] == "Reconcile"
+}
+
+// OfAddon reports whether the pod belongs to such a workload.
+func OfAddon(c *Cluster, pod *corev1.Pod) bool {
+	w, _ := c.workloadOf(pod)
+	return IsAddon(c, w.Object)
+}
+
+// editedAddon is the first add-on that the steps edit.
+func editedAddon(c *Cluster, steps change.Steps) (change.Object, bool) {
+	for _, e := range steps.Edits() {
+		if IsAddon(c, e.Object) {
+			return e.Object, true
+		}
+	}
+	return change.Object{}, false
+}
+
+// EditsAddon reports whether the provider would revert one of the steps.
+func EditsAddon(c *Cluster, steps change.Steps) bool {
+	_, edits := editedAddon(c, steps)
+	return edits
+}
+
+// WithoutAddonEdits drops the remedies that edit an add-on. If none is left, the result says why.
+func WithoutAddonEdits(c *Cluster, remedies []report.Remedy) []report.Remedy {
+	kept := slices.DeleteFunc(slices.Clone(remedies), func(r report.Remedy) bool { return EditsAddon(c, r.Steps) })
+	if len(kept) > 0 || len(remedies) == 0 {
+		return kept
+	}
+	addon, _ := editedAddon(c, remedies[0].Steps)
+	return []report.Remedy{{Short: "see the add-on's settings",
+		Summary: fmt.Sprintf("Look for a setting of the add-on at your provider, which reconciles %s and reverts any edit of it.", addon)}}
+}
+
+// systemTaints reserve nodes for the cluster's own software.
+var systemTaints = []string{"node-role.kubernetes.io/control-plane", "node-role.kubernetes.io/master", "CriticalAddonsOnly"}
+
+// TolerateSystemTaint lets a kube-system workload run on the nodes that are reserved for such software, if only their taint keeps it
+// off all other nodes. Any other taint may protect something, so ok is false for it.
+func (o *Overlay) TolerateSystemTaint(need *placement.Need) (fix FixOption, ok bool) {
+	pod, c := need.Pod, need.Constraint
+	reserved := c.Kind == placement.ByTaint && slices.Contains(systemTaints, c.Key)
+	if !reserved || pod.Namespace != metav1.NamespaceSystem || !o.replaceable(pod) {
+		return fix, false
+	}
+	// A patch replaces the whole list. Admission adds the entries with a time limit again.
+	tolerations := slices.DeleteFunc(slices.Clone(pod.Spec.Tolerations), func(t corev1.Toleration) bool {
+		ofCondition := t.Key == corev1.TaintNodeNotReady || t.Key == corev1.TaintNodeUnreachable
+		return ofCondition && t.TolerationSeconds != nil && *t.TolerationSeconds == defaultTolerationSeconds
+	})
+	tolerations = append(tolerations, corev1.Toleration{Key: c.Key, Operator: corev1.TolerationOpExists})
+	name := WorkloadName(pod)
+	r := o.in.InTemplate(pod, change.Field(tolerations, "tolerations"), report.Remedy{Summary: fmt.Sprintf("Let %s tolerate the taint %s.", name, c.Key), Risk: report.Protection,
+		Cautions: report.Warn(report.CautionSideEffect, name+" then shares the nodes that are reserved with "+c.Key+".")})
+	return FixOption{Remedy: r, Target: name, Action: "tolerate " + c.Key, Planned: true}, len(r.Steps.Edits()) > 0
+}
+
+const defaultTolerationSeconds = 300

@@ -1,0 +1,154 @@
+package scaledown
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/disruption"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
+)
+
+// SetAutoscalerFlag appends a flag to Cluster Autoscaler's Deployment: the last one counts, and a bundle does not have every argument
+// to find an index by. It is nil where the Deployment was not read or has no flags of its own.
+func SetAutoscalerFlag(c *Cluster, flag string, value any) change.Steps {
+	all := c.allWorkloads()
+	for _, o := range slices.SortedFunc(maps.Keys(all), func(a, b change.Object) int { return strings.Compare(a.String(), b.String()) }) {
+		w := all[o]
+		if w.Kind != workload.Deployment.Kind || w.Template == nil || facts.WrittenBy(w.Meta) != nil {
+			continue
+		}
+		i, is := autoscaler.IsController(w.Template.Labels, w.Template.Spec.Containers)
+		if !is {
+			continue
+		}
+		field, words := "args", w.Template.Spec.Containers[i].Args
+		if len(words) == 0 {
+			field, words = "command", w.Template.Spec.Containers[i].Command
+		}
+		if len(words) > 0 && strings.HasPrefix(words[len(words)-1], "--") { // not a script
+			return change.JSONPatch(w.Object, change.Op{Op: "add", Path: fmt.Sprintf("/spec/template/spec/containers/%d/%s/-", i, field), Value: fmt.Sprintf("--%s=%v", flag, value)})
+		}
+	}
+	return nil
+}
+
+// ReasonLargerMachines marks a fix that was simulated with larger nodes in the group.
+const ReasonLargerMachines report.Reason = "LargerMachines"
+
+const (
+	// smallGroup is the size up to which one node more or less outweighs a slightly larger machine type.
+	smallGroup = 4
+	// heavyOverhead is the share of a node from which per-node pods make a larger machine type worthwhile.
+	heavyOverhead = 0.25
+	// maxGrowth bounds the simulations, each of which makes room for one more pod.
+	maxGrowth = 6
+)
+
+// LargerMachines is the fix for a small group whose nodes are too small for pods that users cannot shrink: add-ons, or the per-node
+// pods that each node repeats. It includes the changes that the node's other blockers need.
+func LargerMachines(a *Membership) (report.Remedy, bool) {
+	c, v := a.node.in, a.Verdict()
+	if !a.tooSmall(v) {
+		return report.Remedy{}, false
+	}
+	name := corev1.ResourceName(v.Need.Constraint.Key)
+	r, actions, ok := Fixes(c).releaseAll(v.Holds)
+	o, err := OverlayOf(c).With(r.Steps.Edits())
+	if !ok || err != nil {
+		return r, false
+	}
+	has := a.node.State.Node.Status.Allocatable[name]
+	extra, ok := o.growUntilRemovable(a, name, has.MilliValue()/2)
+	if !ok {
+		return r, false
+	}
+	least := Readable(name, has.MilliValue()+extra)
+	r.Summary = fmt.Sprintf("Give the node group a larger machine type, with at least %s of allocatable %s instead of %s.", least, name, Readable(name, has.MilliValue()))
+	if len(actions) > 0 {
+		r.Summary += " With it, " + strings.Join(actions, "; ") + "."
+	}
+	r.Short = "use a larger machine type"
+	r.Warn(report.CautionRestart, "A new machine type replaces every node of the group. Compare its price first.")
+	r.Check = &report.Check{Outcome: report.Clears, Reason: ReasonLargerMachines, Detail: fmt.Sprintf("Simulated with %s of %s on each node: the group needs one node less.", least, name)}
+	return r, true
+}
+
+func (a *Membership) tooSmall(v *placement.GroupVerdict) bool {
+	if v.Need == nil || len(v.Bars) > 0 || len(v.Group.Nodes) > smallGroup {
+		return false
+	}
+	name := corev1.ResourceName(v.Need.Constraint.Key)
+	if v.Need.Constraint.Kind != placement.ByResources || (name != corev1.ResourceCPU && name != corev1.ResourceMemory) {
+		return false
+	}
+	overhead := slices.ContainsFunc(v.Utilization.Parts, func(p autoscaler.Part) bool {
+		return p.Resource == name && float64(p.OfNode) >= heavyOverhead*float64(p.Allocatable)
+	})
+	return overhead || OfAddon(a.node.in, v.Need.Pod)
+}
+
+// releaseAll joins the planned fixes of all holds. ok is false if one has none.
+func (o *Overlay) releaseAll(holds []placement.Hold) (all report.Remedy, actions []string, ok bool) {
+	targets := map[string][]string{}
+	for _, h := range holds {
+		if heldByPDB(h) {
+			return all, nil, false
+		}
+		fix := o.Release([]placement.Hold{h}, holds)
+		if !fix.Planned || EditsAddon(o.in, fix.Steps) {
+			return all, nil, false
+		}
+		if !slices.Contains(targets[fix.Action], fix.Target) {
+			targets[fix.Action] = append(targets[fix.Action], fix.Target)
+			all.Steps, all.Cautions, all.Risk = all.Steps.Then(fix.Steps), all.Cautions.And(fix.Cautions), Riskier(all.Risk, fix.Risk)
+		}
+	}
+	for _, action := range slices.Sorted(maps.Keys(targets)) {
+		actions = append(actions, action+" for "+check.Join(targets[action]))
+	}
+	return all, actions, true
+}
+
+// growUntilRemovable finds by how many thousandths the other nodes of the group must grow for the node to be removed, up to a limit.
+func (o Overlay) growUntilRemovable(a *Membership, name corev1.ResourceName, limit int64) (extra int64, ok bool) {
+	v, known := a.Verdict(), GroupsOf(o.in).Known()
+	group := v.Group
+	for range maxGrowth {
+		if v.Need == nil || v.Need.Constraint.Kind != placement.ByResources || v.Need.Constraint.Key != string(name) {
+			break
+		}
+		more := v.Need.Constraint.Requested - v.Need.Constraint.Free
+		if extra += more; more <= 0 || extra > limit {
+			return 0, false
+		}
+		var self *disruption.Node
+		o.MapNodes(func(n *disruption.Node) *disruption.Node {
+			switch {
+			case n.Name() == a.node.State.Name():
+				self = n
+			case n.Node != nil && slices.Contains(group.Nodes, n.Node.Name):
+				grown := *n
+				grown.Node = n.Node.DeepCopy()
+				has := n.Node.Status.Allocatable[name]
+				grown.Node.Status.Allocatable = corev1.ResourceList{}
+				maps.Copy(grown.Node.Status.Allocatable, n.Node.Status.Allocatable)
+				grown.Node.Status.Allocatable[name] = *resource.NewMilliQuantity(has.MilliValue()+more, has.Format)
+				return &grown
+			}
+			return n
+		})
+		v = o.in.Planner().Autoscaler(&o.Cluster, known).Verdict(self, group)
+	}
+	return extra, v.Removable()
+}

@@ -1,0 +1,109 @@
+package scaledown
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	podresource "k8s.io/component-helpers/resource"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/disruption"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// maxKeepers is how many workloads are few enough to be named as what keeps a node.
+const maxKeepers = 3
+
+// Keeper is a workload whose pods would have to leave a node.
+type Keeper struct {
+	Name string
+	Pods []*corev1.Pod
+	// Hold is what ties it to the node, such as a GPU, a taint or a preference. It is empty if only capacity does.
+	Hold string
+}
+
+func (k Keeper) String() string {
+	if k.Hold == "" {
+		return check.Cut(k.Name, 120)
+	}
+	return fmt.Sprintf("%s (%s)", check.Cut(k.Name, 120), k.Hold)
+}
+
+// Keepers are the workloads with pods to move on a node, by name. There are none if they are many, or not known.
+func Keepers(n *Node, v report.NodeVerdict) (out []Keeper) {
+	if n.OwnPodsErr() != nil {
+		return nil
+	}
+	byName := map[string][]*corev1.Pod{}
+	for _, pod := range n.State.Pods {
+		if !disruption.IsReschedulable(pod) {
+			continue
+		}
+		name := OwnerName(pod)
+		if byName[name] = append(byName[name], pod); len(byName) > maxKeepers {
+			return nil
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(byName)) {
+		k := Keeper{Name: name, Pods: byName[name], Hold: deviceOf(byName[name][0])}
+		stuck := slices.ContainsFunc(k.Pods, func(pod *corev1.Pod) bool { return PodName(pod) == v.NeededBy })
+		if k.Hold == "" && stuck && !n.lacksOnlyCapacity() {
+			k.Hold = v.Constraint
+		}
+		out = append(out, k)
+	}
+	return out
+}
+
+// lacksOnlyCapacity reports whether the pod that fits nowhere is rejected for its requests.
+func (n *Node) lacksOnlyCapacity() bool {
+	var need *placement.Need
+	switch {
+	case n.verdict != nil:
+		need = n.verdict.Need
+	case n.groupVerdict != nil:
+		need = n.groupVerdict.Need
+	}
+	return need == nil || need.Constraint.Kind == placement.ByResources
+}
+
+// deviceOf describes the pod's request of an extended resource, such as a GPU.
+func deviceOf(pod *corev1.Pod) string {
+	requests := podresource.PodRequests(pod, podresource.PodResourcesOptions{})
+	for _, name := range slices.Sorted(maps.Keys(requests)) {
+		if q := requests[name]; facts.IsDevice(name) && q.Sign() > 0 {
+			return "requests " + check.Cut(string(name), 60) + ": " + q.String()
+		}
+	}
+	return ""
+}
+
+// GoesWhenEmpty reports whether the autoscaler removes the node once it has no pod to move.
+func GoesWhenEmpty(n *Node) bool {
+	if a := n.Considered(); a != nil {
+		v := a.Verdict()
+		onlyBusy := !slices.ContainsFunc(v.Bars, func(why placement.Why) bool { return why != placement.NotUnderutilized })
+		if !onlyBusy || a.Group == nil {
+			return false
+		}
+		rest, err := autoscaler.UtilizationOf(n.State.Node, slices.DeleteFunc(slices.Clone(n.State.Pods), disruption.IsReschedulable), a.Settings, n.in.At)
+		return err == nil && !rest.Stays()
+	}
+	name, _ := n.State.NodePool()
+	pool := n.in.Karpenter.Pools[name]
+	if pool == nil || pool.IsStatic() || !pool.Disruption().ConsolidateAfter.Set {
+		return false
+	}
+	_, allowed := Opens(pool, karpenter.Empty, 1, n.in.At)
+	return allowed > 0 && n.State.Node != nil && n.State.Node.Annotations[karpenter.DoNotDisruptAnnotation] != "true"
+}
+
+// UserScales reports whether the pod belongs to a Deployment or StatefulSet that is no part of the cluster's own software.
+func UserScales(c *Cluster, pod *corev1.Pod) bool {
+	w, _ := c.workloadOf(pod)
+	scalable := w.Kind == workload.Deployment.Kind || w.Kind == workload.StatefulSet.Kind
+	return scalable && pod.Namespace != metav1.NamespaceSystem && !IsAddon(c, w.Object)
+}

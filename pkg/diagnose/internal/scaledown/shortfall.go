@@ -1,0 +1,119 @@
+package scaledown
+
+import (
+	"fmt"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/disruption"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+)
+
+// Shortfall is a Pending pod that fits a NodeClaim, but not the Node that it becomes. Karpenter then launches one node after another
+// for it.
+type Shortfall struct {
+	Pod      *corev1.Pod
+	Resource corev1.ResourceName
+	node     *disruption.Node
+	// claimed and actual are the allocatable of the NodeClaim and the Node. daemons is what the per-node pods request.
+	claimed, actual, daemons, request resource.Quantity
+}
+
+// ShortfallOf compares the pod with the newest node of a NodePool that shows a shortfall. It is nil without one.
+func ShortfallOf(nodes []*disruption.Node, pool string, pod *corev1.Pod) (newest *Shortfall) {
+	for _, n := range nodes {
+		if name, _ := n.NodePool(); name != pool || n.Node == nil || n.NodeClaim == nil {
+			continue
+		}
+		s := shortfallOn(n, pod)
+		if s != nil && (newest == nil || newest.node.Node.CreationTimestamp.Before(&n.Node.CreationTimestamp)) {
+			newest = s
+		}
+	}
+	return newest
+}
+
+// ShortfallOfClaim is [ShortfallOf] for the NodePool of the NodeClaim that Karpenter nominated for the pod.
+func ShortfallOfClaim(s *snapshot.Snapshot, claim string, pod *corev1.Pod) *Shortfall {
+	claims, _ := Custom(s, "nodeclaims.karpenter.sh", karpenter.DecodeNodeClaims)
+	if len(claims) == 0 {
+		return nil
+	}
+	nodes, _ := s.Nodes()
+	pods, _ := s.Pods()
+	joined, _ := disruption.Join(nodes, claims, pods)
+	const suffix = len("-abcde")
+	return ShortfallOf(joined, claim[:max(0, len(claim)-suffix)], pod)
+}
+
+func shortfallOn(n *disruption.Node, pod *corev1.Pod) *Shortfall {
+	for _, name := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory, corev1.ResourceEphemeralStorage} {
+		s := &Shortfall{Pod: pod, Resource: name, node: n, claimed: n.NodeClaim.Status.Allocatable[name], actual: n.Node.Status.Allocatable[name], request: requested(pod, name)}
+		if s.request.Sign() <= 0 || s.actual.Sign() <= 0 || s.claimed.Cmp(s.actual) <= 0 {
+			continue
+		}
+		// Karpenter knows the requests of DaemonSets, but not those of static pods.
+		expected := s.request.DeepCopy()
+		for _, other := range n.Pods {
+			daemon := disruption.IsDaemonSetPod(other)
+			if facts.Active(other) && (daemon || disruption.IsStaticPod(other)) {
+				s.daemons.Add(requested(other, name))
+			}
+			if facts.Active(other) && daemon {
+				expected.Add(requested(other, name))
+			}
+		}
+		if expected.Cmp(s.claimed) <= 0 && s.request.MilliValue() > s.room() {
+			return s
+		}
+	}
+	return nil
+}
+
+// room is what the Node has for other than per-node pods, in thousandths.
+func (s *Shortfall) room() int64 { return s.actual.MilliValue() - s.daemons.MilliValue() }
+
+func (s *Shortfall) amount(q resource.Quantity) string { return Readable(s.Resource, q.MilliValue()) }
+
+// Text compares the three amounts in a sentence.
+func (s *Shortfall) Text() string {
+	return fmt.Sprintf("With the DaemonSets it needs %s %s. A NodeClaim has %s allocatable, but its Node only %s.",
+		Readable(s.Resource, s.request.MilliValue()+s.daemons.MilliValue()), s.Resource, s.amount(s.claimed), s.amount(s.actual))
+}
+
+// Evidence quotes the pod, the NodeClaim and the Node.
+func (s *Shortfall) Evidence() []report.Evidence {
+	field := "status.allocatable." + string(s.Resource)
+	return []report.Evidence{
+		PodField(s.Pod, "spec.containers[].resources.requests."+string(s.Resource), s.request.String(), "the per-node pods request another "+s.amount(s.daemons)),
+		{Source: "api:nodeclaims.karpenter.sh/" + s.node.NodeClaim.Name, Field: field, Value: s.claimed.String(), Means: "Karpenter's estimate, by which it launches a node for the pod"},
+		{Source: "api:nodes/" + s.node.Node.Name, Field: field, Value: s.actual.String(), Means: "what the kubelet reports, by which the scheduler rejects the pod"},
+	}
+}
+
+// Remedies correct Karpenter's estimate, or else make the pod fit. Neither has a command, because the node class's reservations are
+// not read.
+func (s *Shortfall) Remedies() []report.Remedy {
+	ref, missing := s.node.NodeClaim.Spec.NodeClassRef, Readable(s.Resource, s.claimed.MilliValue()-s.actual.MilliValue())
+	where := "the kubelet settings of the node class"
+	if ref.Kind == "EC2NodeClass" {
+		where = "spec.kubelet of EC2NodeClass " + check.Cut(ref.Name, 80)
+	}
+	declare := report.Remedy{Short: "declare the reservation",
+		Summary:  fmt.Sprintf("Declare the missing %s of %s as systemReserved in %s, and remove any reservation from the user data.", missing, s.Resource, where),
+		Effect:   "Karpenter then launches a larger instance type for the pod",
+		Cautions: report.Warn(report.CautionRestart, "The nodes of that node class drift and are replaced.")}
+	if s.Resource == corev1.ResourceMemory && ref.Kind == "EC2NodeClass" {
+		declare.Summary = fmt.Sprintf("Raise Karpenter's VM_MEMORY_OVERHEAD_PERCENT to cover the missing %s. If the user data reserves it, move that to systemReserved in %s.", missing, where)
+	}
+	if s.room() <= 0 {
+		return []report.Remedy{declare}
+	}
+	return []report.Remedy{declare, {Short: "lower the request",
+		Summary: fmt.Sprintf("Lower requests.%s of %s to at most %s.", s.Resource, WorkloadName(s.Pod), Thousandths(s.Resource, s.room()))}}
+}

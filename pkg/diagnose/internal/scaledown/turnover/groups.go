@@ -1,0 +1,132 @@
+package turnover
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// scaleUp is one increase of a node group's target size.
+type scaleUp struct {
+	at       time.Time
+	from, to int
+}
+
+// grownGroup matches each group of a TriggeredScaleUp event: "[{ng-1 3->4 (max: 9)}]".
+var grownGroup = regexp.MustCompile(`\{(\S{1,300}) ([0-9]{1,6})->([0-9]{1,6}) `)
+
+// sameScan is how far apart the events of the pods that trigger one scale-up can be.
+const sameScan = 30 * time.Second
+
+// ReadGroups returns the turnover of each of Cluster Autoscaler's node groups, in their order. No event names the group of a removed
+// node. It follows from the node's name, or from a scale-up that starts below the size that the one before reached.
+func ReadGroups(events []corev1.Event, groups []autoscaler.Group, at time.Time) []*Pool {
+	scaleUps, removals := readScaling(events, at)
+	for _, l := range removals {
+		if i := autoscaler.NamedAfter(l.name, groups); i >= 0 {
+			l.pool = groups[i].Name
+		}
+	}
+	var out []*Pool
+	for _, g := range groups {
+		ups := scaleUps[g.Name]
+		attribute(removals, g, ups, at)
+		p := &Pool{Turnover: report.Turnover{NodePool: g.Name, NodeGroup: true}}
+		p.countScaling(slices.DeleteFunc(slices.Clone(removals), func(l *life) bool { return l.pool != g.Name }), ups, int(g.Size()), at)
+		out = append(out, p)
+	}
+	return out
+}
+
+// readScaling returns the scale-ups by group and the removed nodes, both sorted by time.
+func readScaling(events []corev1.Event, at time.Time) (scaleUps map[string][]scaleUp, removals []*life) {
+	scaleUps = map[string][]scaleUp{}
+	byNode, failed := map[string]*life{}, map[string]time.Time{}
+	for i := range events {
+		e := &events[i]
+		seen, name := facts.LastSeen(*e), e.InvolvedObject.Name
+		switch {
+		case cmp.Or(e.Source.Component, e.ReportingController) != autoscaler.EventSource, seen.After(at):
+		case e.Reason == "TriggeredScaleUp":
+			for _, m := range grownGroup.FindAllStringSubmatch(e.Message, -1) {
+				from, _ := strconv.Atoi(m[2])
+				to, _ := strconv.Atoi(m[3])
+				scaleUps[m[1]] = append(scaleUps[m[1]], scaleUp{seen, from, to})
+			}
+		case e.InvolvedObject.Kind != "Node":
+		case e.Reason == "ScaleDownFailed" && seen.After(failed[name]):
+			failed[name] = seen
+		case e.Reason == "ScaleDown" && (byNode[name] == nil || seen.Before(byNode[name].removed)):
+			byNode[name] = &life{name: name, removed: seen, reason: ScaleDown, event: e}
+		}
+	}
+	for name, l := range byNode {
+		if failed[name].Before(l.removed) {
+			removals = append(removals, l)
+		}
+	}
+	slices.SortFunc(removals, func(a, b *life) int { return cmp.Or(a.removed.Compare(b.removed), strings.Compare(a.name, b.name)) })
+	for name, ups := range scaleUps {
+		slices.SortStableFunc(ups, func(a, b scaleUp) int { return a.at.Compare(b.at) })
+		scaleUps[name] = slices.CompactFunc(ups, func(a, b scaleUp) bool { return a.to == b.to && a.at.Sub(b.at).Abs() <= sameScan })
+	}
+	return scaleUps, removals
+}
+
+// attribute gives a group as many of the unnamed removals after each scale-up as its size fell until the next.
+func attribute(removals []*life, g autoscaler.Group, ups []scaleUp, at time.Time) {
+	for i, up := range ups {
+		next := scaleUp{at: at, from: int(g.Size())}
+		if i+1 < len(ups) {
+			next = ups[i+1]
+		}
+		byTime := func(l *life, t time.Time) int { return l.removed.Compare(t) }
+		first, _ := slices.BinarySearchFunc(removals, up.at, byTime)
+		end, _ := slices.BinarySearchFunc(removals, next.at, byTime)
+		missing := up.to - next.from
+		for _, l := range removals[first:end] {
+			if l.pool == g.Name {
+				missing--
+			}
+		}
+		for _, l := range removals[first:end] {
+			if l.pool == "" && missing > 0 {
+				l.pool, missing = g.Name, missing-1
+			}
+		}
+	}
+}
+
+// countScaling applies the thresholds of NodePools to a node group. A group that only grows or only shrinks has no loops.
+func (p *Pool) countScaling(removals []*life, ups []scaleUp, size int, at time.Time) {
+	from := at.Add(-eventTTL)
+	if len(removals) > 0 && removals[0].removed.Before(from) {
+		from = removals[0].removed
+	}
+	p.setRange(FromEvents, from, at)
+	p.Size, p.Recorded = size, true
+	var launches []*life
+	for _, up := range ups {
+		launches = append(launches, &life{launched: up.at})
+		p.Launched, p.Size = p.Launched+max(0, up.to-up.from), max(p.Size, up.to)
+	}
+	if len(removals) == 0 {
+		return
+	}
+	p.Nodes = map[report.Reason]int{ScaleDown: len(removals)}
+	for _, l := range removals { // a removed node is at least as old as the scale-up before its removal
+		if i, _ := slices.BinarySearchFunc(ups, l.removed, func(up scaleUp, t time.Time) int { return up.at.Compare(t) }); i > 0 {
+			l.launched = ups[i-1].at
+		}
+	}
+	p.judgeRelaunches(findLoops(ScaleDown, removals, launches), len(removals))
+}
