@@ -26,7 +26,7 @@ func describePool(about string, pool *report.PoolSummary, findings []report.Find
 		needed := scaledown.NeededNodes(pool)
 		headline, out.Figures = of(needed)+check.Verb(needed, " is", " are")+" needed with current requests and settings", nil
 		if f.Subject.Kind == "Node" && mayFreeNodes(out.Remedies) {
-			out.Figures = slices.DeleteFunc(slices.Clone(f.Figures), func(row report.Figure) bool { return !report.FigureCause.Is(row) })
+			out.Figures = slices.DeleteFunc(slices.Clone(f.Figures), func(row report.Figure) bool { return !row.Essential() })
 		}
 		if !mayFreeNodes(out.Remedies) {
 			out.Remedies = []report.Remedy{{Summary: "No change is needed, unless the pods can run with lower requests or fewer scheduling constraints."}}

@@ -178,6 +178,6 @@ func warnOfWaste(r *report.Report) {
 		return
 	}
 	if 4*len(check.ShownCheck(*lead).Frees) >= r.Pool.Now.Nodes {
-		lead.Severity, r.Answer.Severity = report.Warning, report.Warning
+		lead.Severity = report.Warning
 	}
 }

@@ -2,8 +2,6 @@ package karpenter
 
 import (
 	"fmt"
-	"slices"
-	"strconv"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"

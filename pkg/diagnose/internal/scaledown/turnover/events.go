@@ -1,6 +1,7 @@
 package turnover
 
 import (
+	"cmp"
 	"slices"
 	"time"
 

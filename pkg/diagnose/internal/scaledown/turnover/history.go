@@ -3,6 +3,7 @@ package turnover
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/prometheus"
 	"github.com/noderes/kubectl-noderes/pkg/report"
