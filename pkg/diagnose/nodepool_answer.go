@@ -29,7 +29,7 @@ func describePool(about string, pool *report.PoolSummary, findings []report.Find
 			out.Figures = slices.DeleteFunc(slices.Clone(f.Figures), func(row report.Figure) bool { return !row.Essential() })
 		}
 		if !mayFreeNodes(out.Remedies) {
-			out.Remedies = []report.Remedy{{Summary: "No change is needed, unless the pods can run with lower requests or fewer scheduling constraints."}}
+			out.Remedies = []report.Remedy{report.NoChange("The pool can only shrink if its pods run with lower requests or fewer scheduling constraints.")}
 		}
 	case removable(f):
 		headline, out.Figures = "no known blocker on "+of(scaledown.CountNodes(pool, func(v report.NodeVerdict) bool {

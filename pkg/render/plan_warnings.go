@@ -9,7 +9,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// planWarnings returns the cautions in the order of the steps, up to limit of each kind, as one paragraph. With -f, each has a line of its own.
+// planWarnings returns one line for each kind of caution, with up to limit texts. With -f, each caution has a line of its own.
 func planWarnings(r report.Report, limit int) []string {
 	lines := planApplied(r)
 	if r.Plan.Applied != nil {
@@ -18,37 +18,37 @@ func planWarnings(r report.Report, limit int) []string {
 		}
 		return lines
 	}
-	if line := planWarning(r.Plan.Steps, limit); line != "" {
-		lines = append(lines, line)
-	}
-	return lines
+	return append(lines, planStepWarnings(r.Plan.Steps, limit)...)
 }
 
-// planWarning gives each text once, behind the steps that have it.
-func planWarning(steps []report.PlanStep, limit int) string {
-	var cautions report.Cautions
-	var parts []string
-	numbers, ofKind := map[report.Caution][]string{}, map[report.CautionKind]int{}
+// planStepWarnings gives each text once, behind the steps that have it and in their order. It shows at most limit of each kind.
+func planStepWarnings(steps []report.PlanStep, limit int) (lines []string) {
+	var cautions []report.Caution
+	numbers := map[report.Caution][]string{}
 	for i, step := range steps {
 		for _, c := range step.Warnings {
 			if numbers[c] == nil {
-				if ofKind[c.Kind]++; ofKind[c.Kind] <= limit {
-					cautions = append(cautions, c)
-				}
+				cautions = append(cautions, c)
 			}
 			numbers[c] = append(numbers[c], strconv.Itoa(i+1))
 		}
 	}
-	for i, c := range cautions {
-		if of := numbers[c]; i == 0 || !slices.Equal(of, numbers[cautions[i-1]]) {
-			parts = append(parts, map[bool]string{false: "Step ", true: "Steps "}[len(of) > 1]+strings.Join(of, ", ")+":")
+	shown, lineOf, hidden := map[report.CautionKind]int{}, map[string]int{}, 0
+	for _, c := range cautions {
+		if shown[c.Kind]++; shown[c.Kind] > limit {
+			hidden++
+			continue
 		}
-		parts = append(parts, c.Text)
+		of := map[bool]string{false: "Step ", true: "Steps "}[len(numbers[c]) > 1] + strings.Join(numbers[c], ", ") + ":"
+		if _, begun := lineOf[of]; !begun {
+			lineOf[of], lines = len(lines), append(lines, of)
+		}
+		lines[lineOf[of]] += " " + c.Text
 	}
-	if len(numbers) > len(cautions) {
-		parts = append(parts, fmt.Sprintf("And %d more (-o wide).", len(numbers)-len(cautions)))
+	if hidden > 0 {
+		lines[len(lines)-1] += fmt.Sprintf(" And %d more (-o wide).", hidden)
 	}
-	return strings.Join(parts, " ")
+	return lines
 }
 
 func planGaps(r report.Report) (lines []string) {

@@ -48,7 +48,7 @@ func (o *Overlay) EnableSpotToSpot() FixOption {
 	const gate = "SpotToSpotConsolidation"
 	how, settable := HowToSet(o.in, support.SpotToSpot, "true")
 	if !settable {
-		return FixOption{Remedy: report.Remedy{Summary: "Keep the node: " + ProviderOf(o.in, support.Karpenter).Name + " has no setting for " + gate + "."}}
+		return FixOption{Remedy: report.NoChange("The node stays: " + ProviderOf(o.in, support.Karpenter).Name + " has no setting for " + gate + ".")}
 	}
 	return settingFix("enable "+gate, report.Remedy{Summary: check.Sentence(how) + ".",
 		Steps:    o.in.SetKarpenterVariable("FEATURE_GATES", "feature-gates", o.in.GatesWith(gate)),
@@ -59,9 +59,9 @@ func (o *Overlay) EnableSpotToSpot() FixOption {
 func (o *Overlay) IgnorePreferences() FixOption {
 	how, settable := HowToSet(o.in, support.PreferencePolicy, "Ignore")
 	if !settable || o.Known.IgnorePreferences {
-		return FixOption{Remedy: report.Remedy{Summary: "Remove the preference from the workload if its replicas can share a node or a zone."}}
+		return FixOption{Remedy: report.Remedy{Summary: "Remove the preferred affinity or ScheduleAnyway spread from the workload, if its replicas can share a node or a zone."}}
 	}
-	return settingFix("PREFERENCE_POLICY=Ignore", report.Remedy{Summary: "Remove the preference from the workload, or " + how + ".",
+	return settingFix("PREFERENCE_POLICY=Ignore", report.Remedy{Summary: check.Sentence(how) + ", so that preferred affinities and ScheduleAnyway spreads keep no node.",
 		Steps:    o.in.SetKarpenterVariable("PREFERENCE_POLICY", "preference-policy", "Ignore"),
 		Cautions: report.Warn(report.CautionAvailability, "The setting affects every workload: replicas may then share a node or a zone.")})
 }

@@ -74,12 +74,13 @@ func LargerMachines(a *Membership) (report.Remedy, bool) {
 		return r, false
 	}
 	least := Readable(name, has.MilliValue()+extra)
-	r.Summary = fmt.Sprintf("Give the node group a larger machine type, with at least %s of allocatable %s instead of %s.", least, name, Readable(name, has.MilliValue()))
+	r.Summary = "Give the node group a larger machine type, so that one node less holds the pods."
 	if len(actions) > 0 {
 		r.Summary += " With it, " + strings.Join(actions, "; ") + "."
 	}
+	r.Steps = r.Steps.Then(change.ByHand(fmt.Sprintf("Move the node group to a machine type with at least %s of allocatable %s (now %s).", least, name, Readable(name, has.MilliValue()))))
 	r.Short = "use a larger machine type"
-	r.Warn(report.CautionRestart, "A new machine type replaces every node of the group. Compare its price first.")
+	r.Warn(report.CautionRestart, "A new machine type replaces every node of the group, and has another price.")
 	r.Check = &report.Check{Outcome: report.Clears, Reason: ReasonLargerMachines, Detail: fmt.Sprintf("Simulated with %s of %s on each node: the group needs one node less.", least, name)}
 	return r, true
 }

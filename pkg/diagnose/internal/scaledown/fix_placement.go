@@ -25,7 +25,7 @@ func (n *Node) FitFixes(pod placement.Pod) []report.Remedy {
 		case r.Check == placement.Taints && r.Taint != nil:
 			out = append(out, n.in.InTemplate(pod.Pod, nil, report.Remedy{Summary: fmt.Sprintf("If %s can run on those nodes, let it tolerate the taint %s.", WorkloadName(pod.Pod), check.Cut(r.Taint.Key, 100)), Effect: others}))
 		case r.Check == placement.NodeAffinity && r.Label != "":
-			out = append(out, n.in.InTemplate(pod.Pod, withoutSelector(pod.Pod, r.Label), report.Remedy{Summary: fmt.Sprintf("Remove nodeSelector %s=%s from %s, or add this label to another node.", check.Cut(r.Label, 100), check.Cut(r.Value, 60), WorkloadName(pod.Pod)), Effect: others}))
+			out = append(out, n.in.InTemplate(pod.Pod, withoutSelector(pod.Pod, r.Label), report.Remedy{Summary: fmt.Sprintf("Remove nodeSelector %s=%s from %s.", check.Cut(r.Label, 100), check.Cut(r.Value, 60), WorkloadName(pod.Pod)), Effect: others}))
 		}
 	}
 	if len(out) == 0 {
@@ -40,4 +40,10 @@ func withoutSelector(pod *corev1.Pod, label string) any {
 		return nil
 	}
 	return change.Field(nil, "nodeSelector", label)
+}
+
+// RoomInZone are the remedies for a pod that its volume confines to a zone.
+func RoomInZone(zone string) []report.Remedy {
+	return []report.Remedy{{Summary: fmt.Sprintf("To free the node, make room for the pod on another node in %s.", zone)},
+		report.Instead("To move the pod to another zone, copy its data to a new volume there.")}
 }

@@ -26,7 +26,7 @@ func poolFix(pool, action string, r report.Remedy) FixOption {
 
 // ConsolidateUnderutilized replaces the policy WhenEmpty or Balanced.
 func ConsolidateUnderutilized(pool *karpenter.NodePool) FixOption {
-	r := report.Remedy{Summary: "Set consolidationPolicy: WhenEmptyOrUnderutilized, or move the pods yourself.",
+	r := report.Remedy{Summary: "Set consolidationPolicy: WhenEmptyOrUnderutilized, so that nodes with pods can be consolidated.",
 		Steps:    setInPool(pool.Name, karpenter.WhenEmptyOrUnderutilized, "disruption", "consolidationPolicy"),
 		Effect:   "nodes with pods become consolidation candidates; their removal then depends on free capacity and prices",
 		Cautions: report.Warn(report.CautionRestart, "Consolidation then evicts and reschedules running pods.")}

@@ -114,6 +114,6 @@ func (s *Shortfall) Remedies() []report.Remedy {
 	if s.room() <= 0 {
 		return []report.Remedy{declare}
 	}
-	return []report.Remedy{declare, {Short: "lower the request",
+	return []report.Remedy{declare, {Short: "lower the request", Alternative: true,
 		Summary: fmt.Sprintf("Lower requests.%s of %s to at most %s.", s.Resource, WorkloadName(s.Pod), Thousandths(s.Resource, s.room()))}}
 }

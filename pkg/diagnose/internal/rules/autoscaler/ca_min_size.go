@@ -32,7 +32,7 @@ func caMinSize(a *Node) []report.Finding {
 	f.Headline = fmt.Sprintf("the node group is at its minimum size of %s", check.Plural(a.Group.Min, "node"))
 	f.Because = append(f.Because, a.Tie)
 	if a.neededByPods() {
-		f.Remedies = []report.Remedy{{Summary: "No change is needed: the node's pods keep it with a lower minimum size too."}}
+		f.Remedies = []report.Remedy{report.NoChange("The node's pods keep it with a lower minimum size too.")}
 	}
 	return []report.Finding{f}
 }
@@ -61,7 +61,10 @@ func caMinCapacity(a *Node) []report.Finding {
 	f.Headline = fmt.Sprintf("--%s keeps the cluster at %d %s or more", flag, least, unit)
 	f.Reason, f.Key, f.ShortFix = "MinimalResourceLimitExceeded", flag, "lower --"+flag
 	f.Arithmetic = fmt.Sprintf("%s %s without the node < %d", rest, unit, least)
-	f.Remedies = []report.Remedy{{Summary: "Keep the node" + a.orSet(flag, int64(left)) + "."}}
+	f.Remedies = []report.Remedy{report.NoChange("The provider has no setting for that minimum.")}
+	if how, ok := a.howToSet(flag, int64(left)); ok {
+		f.Remedies = []report.Remedy{{Summary: "To free the node, " + how + "."}}
+	}
 	return needed(f)
 }
 
@@ -77,7 +80,10 @@ func caMinReplicas(a *Node) []report.Finding {
 		a.Setting(flag, fmt.Sprint(least), "the least replicas of a ReplicaSet whose pods are evicted"), a.Tie)
 	f.Headline = check.Headline(fmt.Sprintf("%s has fewer replicas than --%s=%d", workload, flag, least))
 	f.Reason, f.Key, f.ShortFix = report.Reason(autoscaler.MinReplicasReached), workload, "add a replica"
-	f.Remedies = []report.Remedy{{Summary: fmt.Sprintf("Run %d replicas of %s%s.", least, workload, a.orSet(flag, 0))}}
+	f.Remedies = []report.Remedy{{Summary: fmt.Sprintf("Run %d replicas of %s.", least, workload)}}
+	if how, ok := a.howToSet(flag, 0); ok {
+		f.Remedies = append(f.Remedies, report.Instead("For all workloads, "+how+"."))
+	}
 	return []report.Finding{f}
 }
 

@@ -82,9 +82,9 @@ func useFigure(p autoscaler.Part) report.Figure {
 // lessUse names the settings with which the node would be underutilized, as far as the provider has them.
 func (a *Node) lessUse(u autoscaler.Utilization) []report.Remedy {
 	everywhere := report.Warn(report.CautionSideEffect, "This applies to every node whose node group does not override the threshold.")
-	threshold := report.Remedy{Summary: "Keep the node, or lower the requests of its pods if they use less."}
+	threshold := report.NoChange("The node can only be removed if its pods request less.")
 	if how, ok := a.howToSet(u.ThresholdFlag, number(math.Floor(u.Ratio*100+1+1e-9)/100)); ok && u.Ratio < 1 {
-		threshold.Summary, threshold.Cautions = threshold.Summary+" To scale down busier nodes, "+how+".", everywhere
+		threshold = report.Remedy{Summary: "To scale down busier nodes, " + how + ".", Cautions: everywhere}
 		if u.Threshold == 0 && u.Ratio == 0 {
 			threshold.Summary = check.Sentence(how) + ". Only nodes below the threshold are scaled down."
 		}
@@ -104,6 +104,7 @@ func (a *Node) lessUse(u autoscaler.Utilization) []report.Remedy {
 		}
 		*perNode.ignored, advice = true, append(advice, how)
 		if less, err := autoscaler.UtilizationOf(a.State.Node, a.verdict.Pods, without, a.At); err == nil && !less.Stays() {
+			threshold.Alternative = !threshold.NoChange
 			return []report.Remedy{{Summary: fmt.Sprintf("To ignore per-node pods, %s. Utilization then drops to %s.", check.Join(advice), share(less.Ratio)), Cautions: everywhere}, threshold}
 		}
 	}

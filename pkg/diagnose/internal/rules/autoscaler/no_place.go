@@ -42,6 +42,9 @@ func noPlace(a *Node) []report.Finding {
 	advise := func(format string, args ...any) {
 		f.Remedies = append(f.Remedies, report.Remedy{Summary: fmt.Sprintf(format, args...)})
 	}
+	instead := func(format string, args ...any) {
+		f.Remedies = append(f.Remedies, report.Instead(fmt.Sprintf(format, args...)))
+	}
 	switch c.Kind {
 	case placement.ByResources:
 		f.Reason, f.Key, f.ShortFix = "InsufficientResource", c.Key, "lower the requests"
@@ -49,39 +52,41 @@ func noPlace(a *Node) []report.Finding {
 		if r, ok := scaledown.LargerMachines(a.Membership); ok {
 			f.Remedies = []report.Remedy{r}
 		}
-		advise("No change is needed. The node can only be removed if its pods, or those on other nodes, request less.")
+		f.Remedies = append(f.Remedies, report.NoChange("The node can only be removed if its pods, or those on other nodes, request less."))
 	case placement.BySpread:
 		f.Key = workload
 		a.emptiedNodeCounts(&f)
-		advise("Keep the node, or raise maxSkew of the topology spread of %s if availability allows.", workload)
+		advise("If availability allows, raise maxSkew of the topology spread of %s.", workload)
 	case placement.ByPodAntiAffinity:
 		f.Key = workload
-		advise("Keep the node if the replicas must run apart. Otherwise run fewer replicas of %s, or make its anti-affinity preferred.", workload)
+		advise("If the replicas of %s can share a node, make its anti-affinity preferred.", workload)
+		instead("To keep them apart, run fewer replicas of %s.", workload)
 	case placement.ByOthersAntiAffinity:
 		f.Key = workload
-		advise("Keep the node, or narrow the anti-affinity of the pods on %s that selects %s.", c.Example.Name(), workload)
+		advise("To free the node, narrow the anti-affinity of the pods on %s that selects %s.", c.Example.Name(), workload)
 	case placement.ByVolume:
 		a.confinedByVolume(&f)
 	case placement.ByHostPort:
 		f.Reason, f.Key, f.ShortFix = "NodePorts", workload, "remove the hostPort"
-		advise("Run fewer replicas of %s, or remove the hostPort, which allows only one pod per node.", workload)
+		advise("Remove the hostPort of %s, which allows only one pod per node.", workload)
+		instead("To keep the hostPort, run fewer replicas of %s.", workload)
 	case placement.ByTaint:
 		f.Reason, f.Key, f.ShortFix = "UntoleratedTaint", c.Key, "tolerate the taint"
 		if fix, ok := scaledown.Fixes(a.Cluster.Cluster).TolerateSystemTaint(need); ok {
 			f.Remedies = scaledown.Remedies(fix)
 			break
 		}
-		advise("Keep the node, or let %s tolerate the taint %s if it can run on those nodes.", workload, check.Cut(c.Key, 100))
+		advise("If %s can run on those nodes, let it tolerate the taint %s.", workload, check.Cut(c.Key, 100))
 	case placement.ByNodeAffinity:
 		f.Reason, f.Key, f.ShortFix = "NodeAffinity", c.Key, "loosen the node selector"
 		if value, selected := need.Pod.Spec.NodeSelector[c.Key]; selected {
 			f.Remedies = []report.Remedy{a.InTemplate(need.Pod, change.Field(nil, "nodeSelector", c.Key), report.Remedy{
 				Summary: fmt.Sprintf("If %s can run elsewhere, remove its nodeSelector %s=%s.", workload, check.Cut(c.Key, 100), check.Cut(value, 60))})}
 		}
-		advise("Keep the node, or let %s run on nodes with another value of %s.", workload, check.Cut(c.Key, 100))
+		advise("To free the node, let %s run on nodes with another value of %s.", workload, check.Cut(c.Key, 100))
 	default:
 		f.Reason, f.Key, f.ShortFix = "NoOtherNode", c.Key, "add capacity for the pod"
-		advise("No change is needed, unless %s can run with fewer scheduling constraints.", workload)
+		f.Remedies = []report.Remedy{report.NoChange(fmt.Sprintf("The node can only be removed if %s runs with fewer scheduling constraints.", workload))}
 	}
 	return needed(f)
 }
@@ -136,11 +141,10 @@ func (a *Node) confinedByVolume(f *report.Finding) {
 	pod, key := a.verdict.Need.Pod, a.verdict.Need.Constraint.Key
 	place := cmp.Or(check.Cut(a.State.Node.Labels[key], 100), "its zone")
 	f.Headline = check.Headline(fmt.Sprintf("a volume confines pod %s to %s, where no other node fits", scaledown.PodName(pod), place))
-	f.Remedies = []report.Remedy{{Summary: fmt.Sprintf("Keep the node, or free capacity on another node in %s.", place),
-		Cautions: report.Warn(report.CautionPrecondition, "Moving to another zone needs a new volume and a copy of the data.")}}
+	f.Remedies = scaledown.RoomInZone(place)
 	if key == corev1.LabelHostname {
 		place, f.Reason, f.ShortFix = a.State.Name(), "LocalVolume", "move the local volume"
-		f.Remedies = []report.Remedy{{Summary: "Keep the node. Only if the data is disposable, delete the PersistentVolumeClaim and the pod: the next pod gets a new volume on another node.",
+		f.Remedies = []report.Remedy{{Summary: "Only if the data is disposable, delete the PersistentVolumeClaim and the pod: the next pod gets a new volume on another node.",
 			Cautions: report.Warn(report.CautionDataLoss, "The volume's data is lost. Make sure first that it is replicated or backed up.")}}
 	}
 	for _, v := range a.VolumesOf(pod) {

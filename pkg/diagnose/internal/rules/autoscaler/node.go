@@ -21,14 +21,6 @@ func (c Cluster) howToSet(flag string, value any) (advice string, ok bool) {
 	return scaledown.HowToSet(c.Cluster, support.Feature(flag), fmt.Sprint(value))
 }
 
-// orSet continues a sentence with the advice for a flag, if there is any.
-func (c Cluster) orSet(flag string, value any) string {
-	if how, ok := c.howToSet(flag, value); ok {
-		return ", or " + how
-	}
-	return ""
-}
-
 func (c Cluster) log() string { return scaledown.LogOf(c.Cluster, support.ClusterAutoscaler) }
 
 // Node is a node that the Cluster Autoscaler may remove.

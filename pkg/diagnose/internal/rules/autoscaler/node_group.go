@@ -184,7 +184,7 @@ func weighMinimum(findings []report.Finding, members []*Node) {
 		frees := func(a *Node) bool { return GroupSubject(*a.Group) == f.Subject && !a.neededByPods() }
 		if isGroupMinimum(f) && !slices.ContainsFunc(members, frees) {
 			findings[i].Severity = report.Info
-			findings[i].Remedies = []report.Remedy{{Summary: "No change is needed: the pods keep every node with a lower minimum size too."}}
+			findings[i].Remedies = []report.Remedy{report.NoChange("The pods keep every node with a lower minimum size too.")}
 		}
 	}
 }

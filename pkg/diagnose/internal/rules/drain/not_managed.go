@@ -78,7 +78,7 @@ func notManaged(n *Node) []report.Finding {
 	f.Summary = fmt.Sprintf("%s %s removed only manually: %s; draining it would evict %s%s.", n.Title(), removed, by, check.Plural(len(plan.Evicted), "pod"), HeldText(plan))
 	f.Because = append(f.Because, Evidence(plan)...)
 	f.Arithmetic = fmt.Sprintf("%s = %d evicted + %d of DaemonSets + %d static", check.Plural(len(n.State.Pods), "pod"), len(plan.Evicted), len(plan.KeptDaemonSet), len(plan.KeptStatic))
-	f.Remedies = []report.Remedy{{Summary: "Nothing to fix. To remove the node, drain it first.", Effect: n.Effect(plan), Cautions: Losses(plan)}}
+	f.Remedies = []report.Remedy{{Summary: "To remove the node, drain it first.", NoChange: true, Effect: n.Effect(plan), Cautions: Losses(plan)}}
 	if resource, namespace, machine, ok := machineOf(n.State.Node); ok {
 		f.Headline = "the node is removed only together with Machine " + check.Cut(machine, 80)
 		f.Reason = "Machine"

@@ -27,7 +27,7 @@ func balancedScoreBelow(n *nodeCase) []report.Finding {
 		append(priced, n.pool.Field("spec.disruption.consolidationPolicy", string(karpenter.Balanced), "weighs savings against disruption cost across the NodePool"))...)
 	f.Arithmetic = fmt.Sprintf("(%s / %s) / (%s / %s) = %.3f < %.2f", dollars(candidate.Price), dollars(totals.Cost), dollars(candidate.RescheduleDisruptionCost), dollars(totals.Disruption),
 		score.Value(), score.Threshold())
-	f.Remedies = []report.Remedy{scaledown.ConsolidateUnderutilized(n.pool.Object).Remedy, {Summary: "No change is needed if the saving is not worth moving the pods."}}
+	f.Remedies = []report.Remedy{scaledown.ConsolidateUnderutilized(n.pool.Object).Remedy, report.NoChange("The node stays because its saving is small for the pods that would move.")}
 	if n.Metrics.PoolCosts == nil {
 		n.Gaps.AddError(scaledown.MetricsFile, n.MetricsErr, "the NodePool's cost is the sum of the known prices of its nodes, not Karpenter's own figure", "get pods/proxy of Karpenter's controller")
 	}

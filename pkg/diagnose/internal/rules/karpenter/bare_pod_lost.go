@@ -32,7 +32,7 @@ func barePodLost(n *nodeCase) []report.Finding {
 			because = append(because, scaledown.PodField(pod, "metadata.ownerReferences", "(none)", "no controller recreates the pod"))
 		}
 		if len(remedies) < scaledown.MostNamed && !disruption.DoNotDisruptOf(pod, n.Release.Rules).Holds(n.At) {
-			remedies = append(remedies, report.Remedy{Summary: "Run pod " + name + " under a controller, or protect it with do-not-disrupt.",
+			remedies = append(remedies, report.Remedy{Summary: "Protect pod " + name + " with do-not-disrupt, until it runs under a controller.",
 				Steps:  change.Annotate(change.Pod(pod.Namespace, pod.Name), karpenter.DoNotDisruptAnnotation, "true"),
 				Effect: "the pod then protects " + n.Title() + " from voluntary disruption, but expiration still deletes the pod if terminationGracePeriod is set"})
 		}

@@ -74,6 +74,11 @@ func (p *Pool) openAlways(group []ReasonState) report.Remedy {
 	for _, s := range group {
 		reasons = append(reasons, s.Reason)
 	}
+	// As in a plan, drift stays blocked unless a node waits for it: the 0 may be there to hold back an image.
+	drifted := slices.ContainsFunc(p.Members, func(n *disruption.Node) bool { return n.Managed() && n.NodeClaim.IsTrue(karpenter.ConditionDrifted) })
+	if slices.Contains(reasons, karpenter.Underutilized) && !drifted && !p.OnlyEmpty() {
+		reasons = []karpenter.Reason{karpenter.Underutilized}
+	}
 	nodes := max(1, p.counted(group[0].Usage))
 	if fix, ok := p.fixes().OpenBudget(p.Object, nodes, nil, reasons...); ok {
 		if after, err := scaledown.Patched(p.Object, fix.Steps.Edits()[0]); err == nil {

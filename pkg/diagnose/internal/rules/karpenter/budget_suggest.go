@@ -105,8 +105,7 @@ func (p *Pool) zeroRemedies(states []ReasonState) []report.Remedy {
 	}
 	wait := report.Remedy{Summary: "Wait until the disruption budget's window ends."}
 	if !consolidates {
-		wait.Summary, wait.Steps = "Wait until the disruption budget's window ends, or shorten its duration.", p.openEditor()
-		return []report.Remedy{wait}
+		return []report.Remedy{wait, {Summary: "To allow disruptions sooner, lower the duration of that budget.", Steps: p.openEditor(), Alternative: true}}
 	}
 	ops := scaledown.BudgetOps(p.Object, p.Release.Rules, []karpenter.Reason{karpenter.Underutilized}, scaledown.DefaultBudget, func(b *budget.Budget) bool {
 		active, _ := b.Active(p.At)

@@ -142,11 +142,11 @@ func (n *nodeCase) explainGaps(f *report.Finding, after time.Duration) {
 	}
 	shorter := (longest - time.Second).Round(time.Second)
 	f.Remedies = []report.Remedy{{
-		Summary:  fmt.Sprintf("Set consolidateAfter below the longest interval between pod events (%s), or move short-lived pods to another NodePool.", scaledown.Span(longest)),
+		Summary:  fmt.Sprintf("Set consolidateAfter below the longest interval between pod events (%s).", scaledown.Span(longest)),
 		Steps:    n.pool.set(fmt.Sprintf("%ds", int64(shorter.Seconds())), "disruption", "consolidateAfter"),
 		Effect:   fmt.Sprintf("with %s the timer would have elapsed once between the known pod events", scaledown.Span(shorter)),
 		Cautions: report.Warn(report.CautionSideEffect, "This applies to every node in the NodePool, and may make others consolidation candidates."),
-	}}
+	}, report.Instead(moveShortLived)}
 }
 
 // busyPool says where no node of the pool is quiet for long enough: then it is not this node's
@@ -163,8 +163,8 @@ func (n *nodeCase) busyPool(f *report.Finding) {
 	}
 	nodes := check.Plural(len(n.pool.Members), "node")
 	f.Figures = append(f.Figures, report.Figure{Name: "note", Text: fmt.Sprintf("Pod churn has reset the timer on all %s of the NodePool.", nodes)})
-	f.Remedies = []report.Remedy{{Summary: fmt.Sprintf("If this continues, shorten consolidateAfter in NodePool %s, or move short-lived pods to another NodePool.", n.pool.Object.Name),
-		Cautions: report.Warn(report.CautionSideEffect, "This applies to every node in the NodePool.")}}
+	f.Remedies = []report.Remedy{{Summary: fmt.Sprintf("If this continues, shorten consolidateAfter in NodePool %s.", n.pool.Object.Name),
+		Cautions: report.Warn(report.CautionSideEffect, "This applies to every node in the NodePool.")}, report.Instead(moveShortLived)}
 }
 
 // lateCondition notes that a clock has run out and Karpenter has not said so:
@@ -178,3 +178,5 @@ func (n *nodeCase) lateCondition(timer disruption.Timer, condition *metav1.Condi
 	n.Gaps.AddText("condition Consolidatable", fmt.Sprintf("absent from NodeClaim %s, although consolidateAfter elapsed at %s", n.State.NodeClaim.Name, check.UTC(timer.Ends)),
 		"Karpenter follows the condition: either the bundle omits it, or the controller has not reconciled the NodeClaim since", "collect complete NodeClaims, and check that Karpenter is running")
 }
+
+const moveShortLived = "To keep the timer, move short-lived pods to another NodePool."

@@ -167,7 +167,7 @@ func (n *nodeCase) unblockDrain(pods []*corev1.Pod, pdbs []types.NamespacedName)
 		out = n.Blocks(pdb, names, "").Remedies
 	}
 	return append(out, report.Remedy{
-		Summary:  fmt.Sprintf("Delete %s %s to bypass the PodDisruptionBudget, or change the budget to allow eviction.", check.Verb(len(pods), "pod", "pods"), scaledown.Some(names)),
+		Summary:  fmt.Sprintf("Delete %s %s to bypass the PodDisruptionBudget.", check.Verb(len(pods), "pod", "pods"), scaledown.Some(names)),
 		Steps:    deletions,
 		Effect:   "the drain no longer waits for " + check.Verb(len(pods), "this pod", "these pods"),
 		Cautions: report.Warn(report.CautionAvailability, "This causes the downtime that the PodDisruptionBudget is meant to prevent."),

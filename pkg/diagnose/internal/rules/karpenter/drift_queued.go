@@ -46,8 +46,9 @@ func driftQueued(n *nodeCase) []report.Finding {
 	if n.leftOutOfDrift() {
 		f.Reason = "EmptyNodeSkipped"
 		f.Headline = "drifted (" + check.Cut(reason, 40) + "), but this Karpenter version skips empty nodes"
-		f.Remedies = []report.Remedy{{Summary: "Upgrade Karpenter to 1.5.4, 1.6.2 or later, or delete the NodeClaim.", Steps: change.Delete(change.NodeClaim(claim.Name)),
-			Cautions: report.Warn(report.CautionAvailability, "The node is drained and its instance terminated; no replacement is launched first.")}}
+		f.Remedies = []report.Remedy{{Summary: "Delete the NodeClaim.", Steps: change.Delete(change.NodeClaim(claim.Name)),
+			Cautions: report.Warn(report.CautionAvailability, "The node is drained and its instance terminated; no replacement is launched first.")},
+			report.Instead("For all such nodes, upgrade Karpenter to 1.5.4, 1.6.2 or later.")}
 	}
 	if n.driftAllowed() && n.lacksRoom() {
 		f.Reason = "NodeLimitReached"

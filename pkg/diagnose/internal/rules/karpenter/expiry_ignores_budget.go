@@ -93,7 +93,7 @@ func (n *nodeCase) expiresFirst(expiry *report.Finding, found []report.Finding) 
 	}
 	expiry.Role, expiry.Reason = report.RoleCause, "ExpiresBeforeBlockerEnds"
 	expiry.Headline = fmt.Sprintf("expires at %s (expireAfter %s), regardless of disruption budgets", n.Clock(at), scaledown.Span(claim.Spec.ExpireAfter.Duration))
-	expiry.Remedies = []report.Remedy{{Summary: "No change is needed. Karpenter launches no replacement first, so make sure that the pods can be evicted at that time."}}
+	expiry.Remedies = []report.Remedy{report.NoChange("Karpenter launches no replacement first, so the pods are Pending until a new node is ready.")}
 }
 
 // outlasts reports whether a blocker still holds at the node's expiry and cannot stop it.

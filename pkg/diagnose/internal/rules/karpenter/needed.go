@@ -169,9 +169,9 @@ func keep(d *need) report.Remedy {
 	case d.why == "":
 		return report.Remedy{Summary: "Pass --prices FILE to see whether a cheaper node could replace this one. plan -o prices prints a file to fill in."}
 	case d.Need != nil && d.Constraint.Kind == placement.ByResources:
-		return report.Remedy{Summary: "No change is needed. The node can only be removed if its pods, or those on other nodes, request less."}
+		return report.NoChange("The node can only be removed if its pods, or those on other nodes, request less.")
 	}
-	return report.Remedy{Summary: "No change is needed, unless the pods can run with lower requests or fewer scheduling constraints."}
+	return report.NoChange("The node can only be removed if the pods run with lower requests or fewer scheduling constraints.")
 }
 
 // neededUnblocked reports whether only its pods keep a node.

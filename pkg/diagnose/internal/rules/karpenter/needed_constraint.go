@@ -26,12 +26,13 @@ func (n *nodeCase) constrained(d *need) []report.Finding {
 	case placement.ByPodAntiAffinity:
 		f = n.needFinding(report.AntiAffinityFloor, d)
 		f.Key = workload
-		f.Remedies = []report.Remedy{{Summary: fmt.Sprintf("Keep the node if the replicas must run apart. Otherwise run fewer replicas of %s, or remove its anti-affinity.", workload),
-			Cautions: report.Warn(report.CautionPrecondition, "A preferred anti-affinity does not help: by default Karpenter treats it as required if a new node could satisfy it.")}}
+		f.Remedies = []report.Remedy{{Summary: fmt.Sprintf("If the replicas of %s can share a node, remove its anti-affinity.", workload),
+			Effect: "a preferred anti-affinity would not help: by default Karpenter treats it as required if a new node could satisfy it"},
+			report.Instead(fmt.Sprintf("To keep them apart, run fewer replicas of %s.", workload))}
 	case placement.ByOthersAntiAffinity:
 		f = n.needFinding(report.AntiAffinityFloor, d)
 		f.Key = workload
-		f.Remedies = []report.Remedy{{Summary: fmt.Sprintf("Keep the node, or narrow the anti-affinity of the pods on %s that selects %s.", c.Example.Name(), workload)}}
+		f.Remedies = []report.Remedy{{Summary: fmt.Sprintf("To free the node, narrow the anti-affinity of the pods on %s that selects %s.", c.Example.Name(), workload)}}
 	case placement.ByVolume:
 		f = n.volumeZone(d)
 	default:
@@ -64,8 +65,8 @@ func (n *nodeCase) raiseMaxSkew(pod *corev1.Pod, key string) []report.Remedy {
 		skew++ // the domain that the pods leave counts too
 	}
 	return []report.Remedy{n.InTemplate(pod, scaledown.SpreadPatch(pod, key, "maxSkew", skew), report.Remedy{
-		Summary:  fmt.Sprintf("If availability allows, raise maxSkew of the topology spread over %s to %d.", check.Cut(key, 100), skew),
-		Cautions: report.Warn(report.CautionPrecondition, "ScheduleAnyway alone may not help: by default Karpenter treats it as required if a new node could satisfy it.")})}
+		Summary: fmt.Sprintf("If availability allows, raise maxSkew of the topology spread over %s to %d.", check.Cut(key, 100), skew),
+		Effect:  "ScheduleAnyway alone may not help: by default Karpenter treats it as required if a new node could satisfy it"})}
 }
 
 func (n *nodeCase) volumeZone(d *need) report.Finding {
@@ -82,6 +83,6 @@ func (n *nodeCase) volumeZone(d *need) report.Finding {
 			f.Because = append([]report.Evidence{{Source: "api:persistentvolumes/" + v.Name, Field: "spec.nodeAffinity", Value: zone, Means: "where the volume is"}}, f.Because...)
 		}
 	}
-	f.Remedies = []report.Remedy{{Summary: fmt.Sprintf("Keep the node, or free capacity on another node in %s.", zone), Cautions: report.Warn(report.CautionPrecondition, "Moving to another zone needs a new volume and a copy of the data.")}}
+	f.Remedies = scaledown.RoomInZone(zone)
 	return f
 }

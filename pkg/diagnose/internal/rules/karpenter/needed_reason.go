@@ -39,7 +39,8 @@ func (n *nodeCase) reasonFinding(d *need) report.Finding {
 	case placement.TooFewSpot:
 		f = n.needFinding(report.SpotToSpotBarred, d)
 		f.Reason = "TooFewSpotTypes"
-		f.Remedies = []report.Remedy{{Summary: "Keep the node, or allow more instance types in the NodePool's requirements. Deletion and multi-node consolidation have no such minimum."}}
+		f.Remedies = []report.Remedy{{Summary: "To let Karpenter replace the node, allow more instance types in the NodePool's requirements.",
+			Effect: "deletion and multi-node consolidation have no such minimum"}}
 	case placement.BelowThreshold:
 		f = n.needFinding(report.BalancedScoreBelow, d)
 		if n.pool != nil {

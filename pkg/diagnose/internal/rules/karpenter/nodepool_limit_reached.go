@@ -59,7 +59,7 @@ func nodePoolLimitReached(p *Pool) []report.Finding {
 	f.Arithmetic = strings.Join(sums, "; ")
 	f.Key = strings.Join(resources, ",")
 	f.Remedies = []report.Remedy{{
-		Summary: "Raise spec.limits by at least the smallest allowed node, or rely on consolidation without replacement.",
+		Summary: "Raise spec.limits by at least the smallest allowed node, so that Karpenter can launch replacements.",
 		Steps:   p.openEditor(),
 		Effect:  "a limit never removes nodes, so lowering it does not scale down",
 	}}

@@ -57,8 +57,9 @@ func nodePoolNotFound(n *nodeCase) []report.Finding {
 		f.Headline = "NodePool " + check.Cut(name, 63) + " no longer exists"
 		f.Reason, f.Key = "NodePoolDeleted", name
 		f.Because = append(f.Because, n.quote(disruptionBlocked, karpenter.BlockedEvent(karpenter.NodePoolNotFound(name), n.Release.Rules))...)
-		f.Remedies = []report.Remedy{{Summary: "Recreate the NodePool, or delete the NodeClaim.", Steps: change.Delete(change.NodeClaim(n.State.NodeClaim.Name)),
-			Cautions: report.Warn(report.CautionAvailability, "The node is drained and its instance terminated; no replacement is launched first.")}}
+		f.Remedies = []report.Remedy{{Summary: "If the node is no longer wanted, delete its NodeClaim.", Steps: change.Delete(change.NodeClaim(n.State.NodeClaim.Name)),
+			Cautions: report.Warn(report.CautionAvailability, "The node is drained and its instance terminated; no replacement is launched first.")},
+			report.Instead("To keep the node, recreate its NodePool.")}
 		if owner != "" {
 			f.Because = append(f.Because, n.claimField("metadata.ownerReferences", "NodePool "+check.Cut(name, 100)+" "+check.Cut(owner, 60), "the owner was deleted, so the NodeClaim is garbage-collected"))
 			f.Remedies[0].Summary = "To choose the time yourself, delete the NodeClaim. Recreating the NodePool does not prevent garbage collection: its UID differs."

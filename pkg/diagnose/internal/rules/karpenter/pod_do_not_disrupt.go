@@ -136,11 +136,11 @@ func doNotDisruptIgnored(n *nodeCase) []report.Finding {
 	if len(pods) > 0 {
 		f.Reason, f.Key = "PodAnnotated", scaledown.WorkloadName(pods[0])
 		f.Remedies = []report.Remedy{n.Annotate(scaledown.Annotations(pods, karpenter.DoNotDisruptAnnotation, "true"), report.Remedy{
-			Summary: fmt.Sprintf("Set the value to \"true\" if %s to be protected, or remove the annotation.", scaledown.OfPods(names, "is", "are")),
+			Summary: fmt.Sprintf("Set the value to \"true\" if %s to be protected.", scaledown.OfPods(names, "is", "are")),
 			Effect:  check.Verb(len(pods), "the pod then protects ", "the pods then protect ") + n.Title()})}
 	} else if n.State.Node != nil {
 		f.Reason = "NodeAnnotated"
-		f.Remedies = []report.Remedy{{Summary: "Set the value to \"true\" to protect the node, or remove the annotation.",
+		f.Remedies = []report.Remedy{{Summary: "Set the value to \"true\" to protect the node.",
 			Steps: change.Annotate(change.Node(n.State.Node.Name), karpenter.DoNotDisruptAnnotation, "true")}}
 	}
 	return []report.Finding{f}

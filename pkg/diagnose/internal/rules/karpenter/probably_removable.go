@@ -95,7 +95,7 @@ func (n *nodeCase) describeStaysAfter(f *report.Finding, empty *disruption.Node)
 	f.Summary = fmt.Sprintf("No known blocker applies to %s, and its pods fit elsewhere (%s), but only by using %s, which is empty and is removed first. %s",
 		lowerTitle(n), scaledown.MovesText(n.outcome().Moves), empty.Name(), then)
 	f.Figures, f.Arithmetic = []report.Figure{report.FigureCause.Row("Karpenter removes empty nodes before it consolidates others. " + then)}, ""
-	f.Remedies = []report.Remedy{{Summary: "No change is needed: Karpenter removes the empty node instead."}}
+	f.Remedies = []report.Remedy{report.NoChange("Karpenter removes the empty node instead.")}
 }
 
 const noBlocker = "no known blocker, and "
