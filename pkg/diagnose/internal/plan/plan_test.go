@@ -259,7 +259,7 @@ func TestSearchIsComplete(t *testing.T) {
 }
 
 func TestSearchStopsAtItsLimitAndSaysSo(t *testing.T) {
-	s := newSearch(blocked(4).read(t), Options{})
+	s := newSearch(blocked(4).read(t), Options{}, 0)
 	s.limit = 0
 	if steps, useless := s.run(); !s.bounded || len(steps)+len(useless) > 0 {
 		t.Errorf("bounded %t, %d steps, %d useless", s.bounded, len(steps), len(useless))
