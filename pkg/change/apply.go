@@ -1,7 +1,10 @@
 package change
 
 import (
+	"encoding/json"
 	"fmt"
+	"slices"
+	"strings"
 
 	jsonpatch "gopkg.in/evanphx/json-patch.v4"
 	"k8s.io/apimachinery/pkg/util/strategicpatch"
@@ -33,7 +36,7 @@ func (e Edit) Apply(object []byte, goType any) (patched []byte, err error) {
 
 // Resolved returns a JSON patch with AsMerge set for the object that it applies to. Other edits are unchanged.
 func (e Edit) Resolved(object []byte) (Edit, error) {
-	if e.Type != TypeJSON {
+	if e.Type != TypeJSON || e.appendsArgument() {
 		return e, nil
 	}
 	patched, err := e.Apply(object, nil)
@@ -42,4 +45,13 @@ func (e Edit) Resolved(object []byte) (Edit, error) {
 	}
 	e.AsMerge, err = jsonpatch.CreateMergePatch(object, patched)
 	return e, err
+}
+
+// appendsArgument reports whether a JSON patch appends to a container's command line. No merge patch can stand for that: it would
+// replace the containers by their collected form, which lacks most arguments.
+func (e Edit) appendsArgument() bool {
+	var ops []Op
+	return json.Unmarshal(e.Patch, &ops) == nil && slices.ContainsFunc(ops, func(op Op) bool {
+		return strings.HasSuffix(op.Path, "/args/-") || strings.HasSuffix(op.Path, "/command/-")
+	})
 }

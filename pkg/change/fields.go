@@ -59,7 +59,7 @@ func (e Edit) changes(store Store) []FieldChange {
 		old, patch, w.read, w.exact = nil, map[string]any{"spec": patch["spec"]}, true, func([]string, any) bool { return true }
 	case e.Type == TypeJSON:
 		resolved, err := e.Resolved(before)
-		if err != nil {
+		if err != nil || resolved.AsMerge == nil {
 			return e.operations()
 		}
 		patch = decodeObject(resolved.AsMerge)

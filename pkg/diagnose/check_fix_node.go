@@ -25,6 +25,7 @@ func (r *Removal) tryForNode(about report.Subject, v *report.NodeVerdict, findin
 	case !scaledown.Consolidates(findings): // drift or a drain removes it, whatever that saves
 	case frees(findings[i]):
 		r.noteShrinksAnyway(&findings[i])
+	case v.Unblocked == report.FateNeeded && !r.Managed(about.Name) && !isNeed(findings[i]): // Cluster Autoscaler checks the need first
 	case stays:
 		if step := r.advisor.PathTo(about.Name, r.poolOf(about.Name)); step != nil {
 			putFirst(&findings[i], r.checked(step))

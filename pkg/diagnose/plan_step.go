@@ -28,12 +28,25 @@ func (r *Removal) withFirstStep(pool string, findings []report.Finding) []report
 		}
 	}
 	if closeness == 0 {
-		i = slices.IndexFunc(findings, isNeed)
+		i = keeperOf(step.Frees, findings)
 	}
 	if i >= 0 {
 		putFirst(&findings[i], r.checked(step))
 	}
 	return findings
+}
+
+// keeperOf is the finding for a step that edits other objects than any finding's fix, such as a setting of the autoscaler: a need
+// before a blocker, and that of a node which the step frees before any other. It is -1 without any.
+func keeperOf(freed []string, findings []report.Finding) int {
+	keeps := func(f report.Finding) bool { return scaledown.Blocks(f) && slices.Contains(freed, f.Subject.Name) }
+	needed := func(f report.Finding) bool { return isNeed(f) && keeps(f) }
+	for _, is := range []func(report.Finding) bool{needed, isNeed, keeps, scaledown.Blocks} {
+		if i := slices.IndexFunc(findings, is); i >= 0 {
+			return i
+		}
+	}
+	return -1
 }
 
 // closestTo is the finding whose own fixes are most like the step. The closeness is 0 if none edits the same object in the same way.

@@ -165,7 +165,7 @@ func (a *Advisor) Instead(edits []change.Edit) (nodes []string) {
 	if s.large && o.complete() { // a resumed simulation has removed the other nodes already
 		o = s.settle(o.world)
 	}
-	if !o.complete() || len(o.Doubts) > 0 || s.saving(s.start, o) >= s.least {
+	if !o.complete() || s.saving(s.start, o) >= s.least {
 		return nil
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.start.removed())) {

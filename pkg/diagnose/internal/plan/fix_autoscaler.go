@@ -83,15 +83,15 @@ const raisedThreshold = 0.7
 
 // raiseThreshold is nil where the flag cannot be set.
 func (x *fixer) raiseThreshold() *proposal {
-	return x.setFlag(autoscaler.FlagUtilization, raisedThreshold, func(s *autoscaler.Settings) { s.Utilization = raisedThreshold },
+	return x.setFlag(autoscaler.FlagUtilization, x.facts.Autoscaler().Settings.Utilization, raisedThreshold, func(s *autoscaler.Settings) { s.Utilization = raisedThreshold },
 		proposal{action: fmt.Sprint("utilization threshold ", raisedThreshold), risk: report.ClusterSetting,
 			cautions: report.Warn(report.CautionPrecondition, "A threshold that a node group has at the cloud provider overrides the flag.")})
 }
 
 // setFlag completes a proposal that sets a flag of Cluster Autoscaler. It is nil where its Deployment cannot take one.
-func (x *fixer) setFlag(flag string, value any, set func(*autoscaler.Settings), f proposal) *proposal {
+func (x *fixer) setFlag(flag string, was, value any, set func(*autoscaler.Settings), f proposal) *proposal {
 	return x.once("setting", flag, func() *proposal {
-		steps := scaledown.SetAutoscalerFlag(x.facts, flag, value)
+		steps := scaledown.SetAutoscalerFlag(x.facts, flag, was, value)
 		if steps == nil || scaledown.EditsAddon(x.facts, steps) {
 			return nil
 		}
@@ -127,7 +127,7 @@ func (x *fixer) oneSwitch(h placement.Hold) *proposal {
 		return nil
 	}
 	names := slices.Sorted(maps.Keys(held.workloads))
-	return x.setFlag(autoscaler.FlagSkipLocalStorage, false, func(s *autoscaler.Settings) { s.SkipLocalStorage = false },
+	return x.setFlag(autoscaler.FlagSkipLocalStorage, true, false, func(s *autoscaler.Settings) { s.SkipLocalStorage = false },
 		proposal{action: "evict pods with local storage", risk: report.Protection, advice: "Set --" + autoscaler.FlagSkipLocalStorage + "=false in Cluster Autoscaler.",
 			cautions: report.Warn(report.CautionDataLoss, "Every pod can then lose its emptyDir and hostPath data in a scale-down. Now that affects "+scaledown.Some(names)+".")})
 }

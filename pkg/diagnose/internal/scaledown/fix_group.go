@@ -21,7 +21,7 @@ import (
 
 // SetAutoscalerFlag appends a flag to Cluster Autoscaler's Deployment: the last one counts, and a bundle does not have every argument
 // to find an index by. It is nil where the Deployment was not read or has no flags of its own.
-func SetAutoscalerFlag(c *Cluster, flag string, value any) change.Steps {
+func SetAutoscalerFlag(c *Cluster, flag string, was, value any) change.Steps {
 	all := c.allWorkloads()
 	for _, o := range slices.SortedFunc(maps.Keys(all), func(a, b change.Object) int { return strings.Compare(a.String(), b.String()) }) {
 		w := all[o]
@@ -37,11 +37,17 @@ func SetAutoscalerFlag(c *Cluster, flag string, value any) change.Steps {
 			field, words = "command", w.Template.Spec.Containers[i].Command
 		}
 		if len(words) > 0 && strings.HasPrefix(words[len(words)-1], "--") { // not a script
-			return change.JSONPatch(w.Object, change.Op{Op: "add", Path: fmt.Sprintf("/spec/template/spec/containers/%d/%s/-", i, field), Value: fmt.Sprintf("--%s=%v", flag, value)})
+			set := func(to any) change.Steps {
+				return change.JSONPatch(w.Object, change.Op{Op: "add", Path: fmt.Sprintf("/spec/template/spec/containers/%d/%s/-", i, field), Value: fmt.Sprintf("--%s=%v", flag, to)})
+			}
+			return set(value).UndoneBy(set(was))
 		}
 	}
 	return nil
 }
+
+// SourceOf describes where a managed object is edited. It is empty if a kubectl command lasts.
+func SourceOf(c *Cluster, o change.Object) string { return c.managerOf(o).Source(o.String()) }
 
 // ReasonLargerMachines marks a fix that was simulated with larger nodes in the group.
 const ReasonLargerMachines report.Reason = "LargerMachines"

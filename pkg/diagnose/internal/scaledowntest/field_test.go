@@ -111,6 +111,9 @@ func TestTurnoverOfNodeGroups(t *testing.T) {
 	if !strings.Contains(patchOf(r), "--scale-down-unneeded-time=15m") {
 		t.Errorf("patch %s", patchOf(r))
 	}
+	if e := r.Answer.Fix.Edits[0]; e.AsMerge != nil || !strings.Contains(r.Answer.Fix.Undo.Command, "--scale-down-unneeded-time=2m") {
+		t.Errorf("the collected containers stand for the real ones: %s, undo %+v", e.AsMerge, r.Answer.Fix.Undo)
+	}
 	if r := cluster("15m").flapping("a", 5).explainPool(t); patchOf(r) != "" {
 		t.Errorf("the timer is raised again: %s", patchOf(r))
 	}

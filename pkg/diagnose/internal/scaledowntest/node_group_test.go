@@ -33,10 +33,10 @@ func TestNodeGroup(t *testing.T) {
 		text   string
 	}{
 		{"nothing holds it", ca().status(group("workers", 5, 3)).node("", "n", inGroup("workers")), "workers",
-			[]string{"budgets-open@workers proven"}, []string{"budgets-open@workers proven"}, "2 of 5 nodes, to its minimum of 3. Cluster Autoscaler has no disruption budgets: across the cluster it removes at most 10 nodes at once, and drains at most 1"},
+			[]string{"budgets-open@workers likely", "shrink-blocker-unknown@workers possible"}, []string{"budgets-open@workers proven"}, "2 of 5 nodes, to its minimum of 3. Cluster Autoscaler has no disruption budgets: across the cluster it removes at most 10 nodes at once, and drains at most 1"},
 		{"its own flags", ca("--max-scale-down-parallelism=3", "--max-drain-parallelism=5").status(group("workers", 5, 3)), "workers",
-			[]string{"budgets-open@workers proven"}, []string{"budgets-open@workers proven"}, "at most 3 nodes at once, and drains at most 3"},
-		{"flags that are not known", newWorld().status(group("workers", 5, 3)), "workers", []string{"budgets-open@workers likely"}, []string{"budgets-open@workers likely"}, ""},
+			[]string{"budgets-open@workers likely", "shrink-blocker-unknown@workers possible"}, []string{"budgets-open@workers proven"}, "at most 3 nodes at once, and drains at most 3"},
+		{"flags that are not known", newWorld().status(group("workers", 5, 3)), "workers", []string{"budgets-open@workers likely", "shrink-blocker-unknown@workers possible"}, []string{"budgets-open@workers likely"}, ""},
 		{"at its minimum", ca().status(group("workers", 3, 3)).node("", "n", inGroup("workers")), "workers",
 			[]string{"ca-min-size@workers proven"}, []string{"ca-min-size@workers proven"}, "3 target - 3 minimum = 0"},
 		{"paused", ca().status(group("workers", 5, 3)).caEvent("TriggeredScaleUp", 4*time.Minute), "workers",
@@ -47,9 +47,9 @@ func TestNodeGroup(t *testing.T) {
 			[]string{"ca-scale-down-disabled@cluster-autoscaler proven"}, []string{"ca-scale-down-disabled@cluster-autoscaler proven"}, "--scale-down-enabled=false"},
 		{"a pod of a node of its own, not of another's", ca().status(group("workers", 5, 3), group("others", 2, 0)).node("", "n", inGroup("workers")).pod("n", "p", bare).
 			node("", "m", inGroup("others")).pod("m", "q", bare), "workers",
-			[]string{"budgets-open@workers proven", "ca-pod-without-controller@n proven"}, []string{"budgets-open@workers proven"}, "shop/p"},
+			[]string{"budgets-open@workers likely", "ca-pod-without-controller@n proven", "shrink-blocker-unknown@workers possible"}, []string{"budgets-open@workers proven"}, "shop/p"},
 		{"by the last part of a URL", ca().status(group("https://example/zones/z/instanceGroups/gke-c-pool-1a2b-grp", 5, 3)), "gke-c-pool-1a2b-grp",
-			[]string{"budgets-open@https://example/zones/z/instanceGroups/gke-c-pool-1a2b-grp proven"}, []string{"budgets-open@https://example/zones/z/instanceGroups/gke-c-pool-1a2b-grp proven"}, ""},
+			[]string{"budgets-open@https://example/zones/z/instanceGroups/gke-c-pool-1a2b-grp likely", "shrink-blocker-unknown@https://example/zones/z/instanceGroups/gke-c-pool-1a2b-grp possible"}, []string{"budgets-open@https://example/zones/z/instanceGroups/gke-c-pool-1a2b-grp proven"}, ""},
 		{"many nodes alike", grown(ca()), "workers",
 			[]string{"ca-min-size@workers proven", "ca-pod-without-controller@n00 proven", "ca-pod-without-controller@n01 proven"}, []string{"ca-min-size@workers proven"}, ""},
 	} {

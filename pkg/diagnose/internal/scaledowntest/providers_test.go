@@ -57,8 +57,8 @@ func TestAdviceFollowsTheProvider(t *testing.T) {
 		{"self-managed on AKS", twoWorkers(0, onAKS).autoscaler("v1.36.1", "ca").pod("n", "p", busy), report.CANotUnderutilized, report.Likely, "--scale-down-utilization-threshold=0.63", "az aks"},
 		{"AKS", twoWorkers(0, onAKS).pod("n", "p", busy), report.CANotUnderutilized, report.Likely, "scale-down-utilization-threshold=0.63 with az aks update", "--scale-down"},
 		{"GKE", twoWorkers(0, ofGKE).pod("n", "p", busy), report.CANotUnderutilized, report.Likely, "optimize-utilization", "--scale-down"},
-		{"GKE, optimized already", twoWorkers(0, ofGKE).pod("n", "p", busy, optimized), report.CANotUnderutilized, report.Possible, "requests", "optimize-utilization"},
-		{"the minimum on AKS", twoWorkers(2, onAKS).pod("n", "p", small), report.CAMinSize, report.Proven, "--min-count 1", "--nodes"},
+		{"GKE, optimized already", twoWorkers(0, ofGKE).pod("n", "p", busy, optimized), report.CANotUnderutilized, report.Possible, "request less", "optimize-utilization"},
+		{"the minimum on AKS", twoWorkers(2, onAKS).pod("n", "p", small), report.CAMinSize, report.Proven, "--min-count 1 --max-count 9", "--nodes"},
 		{"Karpenter's gate", spot("karpenter.k8s.aws"), report.SpotToSpotBarred, report.Likely, "Enable the SpotToSpotConsolidation", "auto-provisioning"},
 		{"no gate on AKS", spot("karpenter.azure.com"), report.SpotToSpotBarred, report.Likely, "AKS node auto-provisioning", "Enable"},
 	} {

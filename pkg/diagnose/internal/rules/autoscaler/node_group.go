@@ -80,8 +80,9 @@ func (c Cluster) NodeGroup(name string, groups []*autoscaler.Group, find func(*s
 	for _, g := range groups {
 		nodes := c.members(g)
 		members = append(members, nodes...)
-		if f, lacks := c.notMatched(g, len(nodes)); lacks {
-			complete, result.Findings = false, append(doubtOpen(result.Findings), f)
+		f, lacks := c.notMatched(g, len(nodes))
+		if complete = complete && !lacks; lacks && check.Has(result.Findings, report.BudgetsOpen) { // otherwise the cause is known
+			result.Findings = append(doubtOpen(result.Findings), f)
 		}
 	}
 	for _, a := range members {

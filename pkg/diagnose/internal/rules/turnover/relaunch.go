@@ -26,7 +26,9 @@ const (
 )
 
 // relaunches reports whether the pool's nodes are removed as unneeded and then needed again, as opposed to being replaced.
-func (p churning) relaunches() bool { return p.Reason == turnover.Empty || p.Reason == turnover.ScaleDown }
+func (p churning) relaunches() bool {
+	return p.Reason == turnover.Empty || p.Reason == turnover.ScaleDown
+}
 
 // explainRelaunches sets the key, the cause and the fixes of such a loop.
 func (p churning) explainRelaunches(f *report.Finding) (cause string) {
@@ -125,12 +127,15 @@ func (p churning) outlastCycle() []report.Remedy {
 		return p.checked(r, p.Idle)
 	}
 	how, settable := scaledown.HowToSet(p.cluster, support.Feature(autoscaler.FlagUnneededTime), text)
-	switch r.Steps = scaledown.SetAutoscalerFlag(p.cluster, autoscaler.FlagUnneededTime, text); {
+	switch r.Steps = scaledown.SetAutoscalerFlag(p.cluster, autoscaler.FlagUnneededTime, scaledown.Span(wait), text); {
 	case !settable:
 		return []report.Remedy{{Summary: fmt.Sprintf("Raise the node group's minimum size to %d while the load recurs: the provider has no setting for the timer.", p.Size), Short: "raise the minimum size"}}
 	case r.Steps == nil:
 		r.Summary = fmt.Sprintf("To let a node outlast the pause of its load, %s.", how)
 	default:
+		if source := scaledown.SourceOf(p.cluster, r.Steps.Edits()[0].Object); source != "" {
+			r.Steps = change.SetByHand(source, name, scaledown.Span(wait), text)
+		}
 		r.Check = &report.Check{Outcome: report.Clears, Detail: fmt.Sprintf("Compared with the events: the longest pause was %s, so none of the %d nodes would have been added again.", scaledown.Span(wait+p.LongestGap), p.Relaunched)}
 	}
 	return []report.Remedy{scaledown.ToWriter(p.cluster, r)}
