@@ -130,7 +130,8 @@ func (c Cluster) notMatched(g *autoscaler.Group, matched int) (report.Finding, b
 			candidates = append(candidates, node.Name())
 		}
 	}
-	sizeUnknown := g.Declared && matched == 0 && (g.Min > 0 || len(candidates) > 0)
+	mayHaveNodes := g.Min > 0 || len(candidates) > 0
+	sizeUnknown := g.Declared && matched == 0 && mayHaveNodes
 	if int64(matched) >= g.Health.Total && !sizeUnknown {
 		return report.Finding{}, false
 	}
