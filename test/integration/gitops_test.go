@@ -112,7 +112,9 @@ func TestOperatorPatch(t *testing.T) {
 	const block = `{requests: {cpu: 100m}, limits: {memory: 256Mi}}`
 	l.write(t, "object.yaml", "---\n{apiVersion: monitoring.coreos.com/v1, kind: Prometheus, metadata: {name: main}, spec: {externalLabels: {token: "+plantedSecret+"}, resources: "+block+"}}")
 	l.must(t, kubectl+"apply -f object.yaml")
-	get := func(path string) string { return l.withoutSecret(t, kubectl+"get prometheus main -o jsonpath={"+path+"}") }
+	get := func(path string) string {
+		return l.withoutSecret(t, kubectl+"get prometheus main -o jsonpath={"+path+"}")
+	}
 	owner := "ownerReferences: [{apiVersion: monitoring.coreos.com/v1, kind: Prometheus, name: main, controller: true, uid: " + get(".metadata.uid") + "}],"
 	l.write(t, "set.yaml", "---\n"+strings.ReplaceAll(apps("StatefulSet", owner, "", block), "NAMESPACE", "monitoring"))
 	l.must(t, kubectl+"create -f set.yaml")
