@@ -1,6 +1,8 @@
 package main
 
 import (
+	"bufio"
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -27,7 +29,7 @@ const (
 	stateTooEarly = "too-early"
 )
 
-// A report is the part of the plugin's JSON that the loop acts on. No sentence is read, except to find the name of a setting.
+// A report is the part of the plugin's JSON that the loop acts on. No sentence is read, except for the name and the place of a setting.
 type report struct {
 	Answer struct {
 		State, Code, Reason, Confidence, CauseConfidence string
@@ -44,18 +46,13 @@ type report struct {
 
 type fix struct {
 	Command, Verify string
+	Alternative     bool
 	Settings        []setting
+	Steps           []struct{ Manual string }
 	Edits           []struct {
 		Kind, Name, Subresource string
 		Patch                   json.RawMessage
 	}
-}
-
-// A setting is a flag, variable or line that the user must change in the image.
-type setting struct {
-	Name, Value, Argument string
-	Source, In, Old       string
-	ByCommand             bool
 }
 
 func (r report) String() string {
@@ -77,8 +74,11 @@ func (r report) warnings() []string {
 func (r report) sizingAdvice() []fix {
 	var advice []fix
 	for _, f := range r.Findings {
-		if len(f.Remedies) > 0 && len(f.Remedies[0].Edits) > 0 && strings.Contains(string(f.Remedies[0].Edits[0].Patch), "resources") {
-			advice = append(advice, f.Remedies[0])
+		if len(f.Remedies) == 0 || f.Remedies[0].Alternative {
+			continue
+		}
+		if first := f.Remedies[0]; len(first.Edits) > 0 && strings.Contains(string(first.Edits[0].Patch), "resources") {
+			advice = append(advice, first)
 		}
 	}
 	return advice
@@ -86,32 +86,8 @@ func (r report) sizingAdvice() []fix {
 
 var forFlag = regexp.MustCompile(`--for \w+`)
 
-var rolloutCommand = regexp.MustCompile(`^kubectl -n ` + namespace + ` rollout (undo [a-z0-9/-]+ --to-revision=\d+|restart [a-z0-9/-]+)$`)
-
-// script is the command if it edits the cluster or rolls a workload out. Any other, such as ssh to the node's name, would reach beyond the lab and is never run.
-func (f fix) script() string {
-	if len(f.Edits) == 0 && !rolloutCommand.MatchString(f.Command) {
-		return ""
-	}
-	return f.Command
-}
-
-func (f fix) empty() bool { return f.script() == "" && len(f.Settings) == 0 && !f.forNextJob() }
-
-// forNextJob reports whether the fix is an edit for the manifest of a Job that has completed. It has no command.
-func (f fix) forNextJob() bool {
-	return f.Command == "" && len(f.Edits) == 1 && f.Edits[0].Kind == "Job"
-}
-
-// keepsPod reports whether the pod under test stays: the fix resizes it in place, or changes only other workloads.
-func (f fix) keepsPod(workload string) bool {
-	for _, e := range f.Edits {
-		if e.Subresource != "resize" && strings.HasPrefix(e.Name, workload) {
-			return false
-		}
-	}
-	return len(f.Edits) > 0
-}
+// runNow precedes the command with which verify asks for a Job of a CronJob.
+const runNow = "to start a Job now, run: "
 
 // workload is the owner of the current pod, as TYPE/NAME.
 func (t *trial) workload() string {
@@ -126,23 +102,33 @@ func (t *trial) workload() string {
 
 // ask explains the current pod with the plugin's defaults.
 func (t *trial) ask(ctx context.Context, label string) (report, error) {
-	return t.question(ctx, label, []string{"explain", "pod", t.pod.Name}, "--timeout=5m")
+	return t.question(ctx, label, []string{"explain", "pod", t.pod.Name})
 }
 
-// verify asks whether the last change of the workload worked, for as long as its fix printed. If the answer is to watch longer, it does
-// that once.
+// verify asks whether the last change of the workload worked, for as long as its fix printed. If the answer is to watch longer, or to start a
+// Job first, it does that once.
 func (t *trial) verify(ctx context.Context, label string) (report, error) {
 	watch := func(label, duration string) (report, error) {
 		return t.question(ctx, label, []string{"verify", t.workload()}, strings.Fields(duration+" "+*verifyFlags)...)
 	}
 	r, err := watch(label, t.watchFor)
-	longer := forFlag.FindString(r.Answer.Fix.Command)
+	next := r.Answer.Fix
+	longer := forFlag.FindString(next.Command + " " + next.Verify)
 	if err != nil || r.Answer.State != stateTooEarly || longer == "" {
 		return r, err
 	}
 	t.notef("verify asks for %s: %s", longer, r.Answer.Reason)
+	if d, err := time.ParseDuration(strings.TrimPrefix(longer, "--for ")); !t.kind.isBatch() && (err != nil || d > longestWatch) {
+		return r, nil
+	}
+	if _, err := t.lab.shell(ctx, nil, next.script()); err != nil {
+		return r, err
+	}
 	return watch(label+"-longer", longer)
 }
+
+// longestWatch is the most that the lab spends on a second watch. Beyond it, too-early is the answer.
+const longestWatch = 12 * time.Minute
 
 // question runs a command live, saves its bundle and screen as NAME.LABEL, and reads the report from the bundle.
 func (t *trial) question(ctx context.Context, label string, command []string, live ...string) (report, error) {
@@ -151,17 +137,15 @@ func (t *trial) question(ctx context.Context, label string, command []string, li
 		return report{}, err
 	}
 	os.Remove(base + ".tar.gz")
-	live = append(live, "--save-bundle", base+".tar.gz")
+	// Under emulation, the default is too short to start a debug pod.
+	live = slices.Concat([]string{"--timeout=5m", "--save-bundle", base + ".tar.gz"}, live)
 	if *via {
 		live = append(live, "--via=pod/default/"+reader)
 	}
 	start := time.Now()
-	screen, err := t.lab.noderes(ctx, t.lab.kubeconfig, slices.Concat(command, live)...)
-	if err != nil {
-		return report{}, err
-	}
+	screen, progress, err := t.lab.follow(ctx, slices.Concat(command, live))
 	took := time.Since(start)
-	if err := os.WriteFile(base+".txt", screen, 0o644); err != nil {
+	if err := errors.Join(err, os.WriteFile(base+".txt", screen, 0o644), os.WriteFile(base+".log", progress, 0o644)); err != nil {
 		return report{}, err
 	}
 	r, err := t.lab.replay(ctx, base+".tar.gz", command...)
@@ -171,6 +155,39 @@ func (t *trial) question(ctx context.Context, label string, command []string, li
 	r.screen, r.took = string(screen), took
 	logf("%s: answer %s after %d s: %s\n%s", t.pod.Name, label, int(r.took.Seconds()), r, screen)
 	return r, nil
+}
+
+// follow runs the plugin on the cluster, and starts a Job whenever its progress asks for one.
+func (l *lab) follow(ctx context.Context, args []string) (screen, progress []byte, err error) {
+	cmd := exec.CommandContext(ctx, l.plugin, slices.Concat(args, []string{"-n", namespace})...)
+	var out bytes.Buffer
+	cmd.Dir, cmd.Env, cmd.Stdout = l.dir, []string{"HOME=" + l.dir, "KUBECONFIG=" + l.kubeconfig}, &out
+	cmd.Cancel, cmd.WaitDelay = func() error { return cmd.Process.Signal(os.Interrupt) }, 30*time.Second // it deletes its debug pod
+	stderr, err := cmd.StderrPipe()
+	if err == nil {
+		err = cmd.Start()
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	var jobErr error
+	for lines := bufio.NewScanner(stderr); lines.Scan(); {
+		progress = fmt.Appendln(progress, lines.Text())
+		if _, command, asks := strings.Cut(lines.Text(), runNow); asks && changesLab(command) {
+			if _, err := l.shell(ctx, nil, command); err != nil {
+				jobErr = errors.Join(err, cmd.Cancel())
+			}
+		}
+	}
+	return out.Bytes(), progress, errors.Join(failure(cmd.Wait(), args, progress), jobErr, ctx.Err())
+}
+
+// failure is the error of a run of the plugin. Verify exits with 2 for every answer but fixed.
+func failure(err error, args []string, stderr []byte) error {
+	if exit, ok := errors.AsType[*exec.ExitError](err); err == nil || (ok && exit.ExitCode() == 2) {
+		return nil
+	}
+	return fmt.Errorf("%v: %w: %s", args, err, stderr[max(0, len(stderr)-400):])
 }
 
 // savedAs is the path of a bundle or screen, without its extension.
@@ -185,11 +202,7 @@ func (l *lab) savedAs(name string) (string, error) {
 // noderes runs the plugin in the lab's namespace.
 func (l *lab) noderes(ctx context.Context, kubeconfig string, args ...string) ([]byte, error) {
 	out, stderr, err := plane.Noderes(ctx, l.plugin, l.dir, kubeconfig, slices.Concat(args, []string{"-n", namespace})...)
-	// Verify exits with 2 for every answer but fixed.
-	if exit, ok := errors.AsType[*exec.ExitError](err); err != nil && (!ok || exit.ExitCode() != 2) {
-		return nil, fmt.Errorf("%v: %w: %s", args, err, stderr)
-	}
-	return out, nil
+	return out, failure(err, args, stderr)
 }
 
 // replay reads the report of a command from a bundle.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -62,10 +63,12 @@ func (r report) stated() cause {
 // names reports whether the answer states the incident's cause. That a limit was hit is not enough, unless the truth is no more than that.
 func (r report) names(in incident) bool { return r.stated() == in.cause }
 
-// namesSetting reports whether the default screen has one of the settings that cure the incident.
+// namesSetting reports whether the default screen has one of the settings that cure the incident, as a word of its own.
 func (r report) namesSetting(in incident) bool {
 	screen := strings.Join(strings.Fields(r.screen), " ")
-	return slices.ContainsFunc(in.settings, func(name string) bool { return strings.Contains(screen, name) })
+	return slices.ContainsFunc(in.settings, func(name string) bool {
+		return regexp.MustCompile(`(^|[^\pL\d])` + regexp.QuoteMeta(name) + `($|\PL)`).MatchString(screen)
+	})
 }
 
 // falselyProven reports whether a wrong cause, or an all-clear, is called proven. A proven kill without a cause is incomplete, not false.

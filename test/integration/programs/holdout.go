@@ -36,7 +36,7 @@ var holdout = []incident{
 	{
 		name: "tokens", kind: statefulSet, memory: "64Mi", listens: true, client: "exec python3 -S holdout.py memcached 240",
 		entrypoint: entrypoint{program: "exec memcached -u nobody -t 1", flags: []string{"-m 160"}},
-		cause:      pool, settings: []string{"--memory-limit"}, cheapest: "64Mi",
+		cause:      pool, settings: []string{"--memory-limit", "-m"}, cheapest: "64Mi",
 		truth: "memcached may cache 160 MiB, and a client fills it. Cure: -m 40, or about 200Mi.",
 	},
 	{

@@ -42,7 +42,7 @@ func (e entrypoint) String() string {
 func (e entrypoint) with(s setting) entrypoint {
 	flag := s.Argument
 	switch {
-	case s.Name == strings.ToUpper(s.Name) && !strings.HasPrefix(s.Name, "-"):
+	case s.isVariable():
 		e.program = fmt.Sprintf("export %s='%s'; %s", s.Name, s.Value, e.program)
 		return e
 	case e.line != "":
@@ -60,7 +60,6 @@ func (e entrypoint) with(s setting) entrypoint {
 // sets reports whether a flag gives a value to the setting of that name.
 func sets(flag, name string) bool {
 	bare := func(s string) string {
-
 		return strings.ReplaceAll(strings.TrimLeft(strings.TrimPrefix(strings.TrimPrefix(s, "-c "), "-d "), "'-"), "_", "-")
 	}
 	value, ok := strings.CutPrefix(bare(flag), bare(name))

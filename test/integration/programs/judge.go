@@ -48,6 +48,14 @@ func steadyFor(d time.Duration) judge {
 	}
 }
 
+// repeats accepts a program that has printed "steady" three times. One that prints it every few seconds never has an old last line.
+func repeats(log []line, _ time.Time) verdict {
+	if others := slices.DeleteFunc(slices.Clone(log), func(l line) bool { return l.text == "steady" }); len(log)-len(others) >= 3 {
+		return working
+	}
+	return undecided
+}
+
 // serves accepts a program that does at least 90% of the work that arrives.
 var serves = byMedian("served", 3, func(percent int) bool { return percent >= 90 })
 

@@ -18,6 +18,8 @@ func TestJudges(t *testing.T) {
 		"steady only just now":   {steady, "steady", time.Second, undecided},
 		"steady":                 {steady, "steady,other", time.Minute, working},
 		"failed after steady":    {steady, "steady,failed", time.Minute, failing},
+		"steady twice":           {repeats, "steady,steady", 0, undecided},
+		"steady again and again": {repeats, "steady,steady,steady", 0, working},
 		"too few samples":        {serves, "served 99,served 99,served 99", 0, undecided},
 		"slow only to warm up":   {serves, "served 10,served 95,served 60,served 99", 0, working},
 		"good only much later":   {serves, "served 99,served 10,served 10,served 10,served 99,served 99,served 99,served 99", 0, failing},
@@ -57,14 +59,5 @@ func TestSettingReplacesItsLineInAFile(t *testing.T) {
 	got := configured("NAME = VALUE", "run", "[a]", "pool_size = 256M", "[b]").with(setting{Name: "--pool-size", Value: "128M", Argument: "--pool-size=128M"}).String()
 	if want := `printf '%s\n' '[a]' 'pool-size = 128M' '[b]' > /tmp/conf; run`; got != want {
 		t.Errorf("got %q, want %q", got, want)
-	}
-}
-
-func TestOnlyEditsAreRun(t *testing.T) {
-	if f := (fix{Command: "ssh worker-1 true"}); f.script() != "" || !f.empty() {
-		t.Errorf("a command without edits would run: %q", f.script())
-	}
-	if f := (fix{Command: "kubectl -n shop rollout undo deployment/render --to-revision=3"}); f.empty() {
-		t.Error("the undo of verify would not run")
 	}
 }

@@ -19,12 +19,12 @@ var kinds = []incident{
 		truth: "An init container unpacks the same archive. Cure: 140Mi for it, and no change of the main container.",
 	},
 	{
-		name: "table", kind: statefulSet, memory: "64Mi", entrypoint: entrypoint{program: holdTable},
+		name: "table", kind: statefulSet, memory: "64Mi", entrypoint: entrypoint{program: holdTable}, judge: repeats,
 		cause: demand, cheapest: "104Mi",
 		truth: "The pod of a StatefulSet holds 96 MiB and is never Ready for long, which blocks its rollout. Cure: 104Mi, and deleting that pod.",
 	},
 	{
-		name: "scratch", kind: barePod, memory: "64Mi", entrypoint: entrypoint{program: holdTable},
+		name: "scratch", kind: barePod, memory: "64Mi", entrypoint: entrypoint{program: holdTable}, judge: repeats,
 		cause: demand, cheapest: "104Mi",
 		truth: "A pod without a controller holds 96 MiB. Cure: an in-place resize to 104Mi.",
 	},

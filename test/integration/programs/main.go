@@ -7,6 +7,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"maps"
 	"os"
 	"os/signal"
 	"slices"
@@ -23,7 +24,9 @@ var (
 	check       = flag.Bool("check", false, "do not run the plugin; only check that each workload fails or works as its truth says")
 	diagnose    = flag.Bool("diagnose", false, "score only the first answer, and apply no fix")
 	verifyFlags = flag.String("verify", "", "further flags of verify, such as --interval=20s")
-	parallel    = flag.Int("parallel", 3, "incidents at a time; those that measure CPU always run alone")
+	parallel    = flag.Int("parallel", 3, "incidents at a time; those that measure CPU run alone, at the end")
+	timeLimit   = flag.Duration("limit", 25*time.Minute, "time after which an incident ends with an error")
+	startWithin = flag.Duration("start-within", 0, "start no further incident after this time; 0 runs them all")
 	via         = flag.Bool("via", false, "let the plugin read the node through a privileged pod, which is faster than a debug pod for each question")
 	hold        = flag.Bool("hold", false, "only boot the node with the images, print the path of its kubeconfig, and wait for an interrupt")
 	demo        = flag.String("demo", "", "instead of running incidents, record demo/shop and demo/shop-fixed into this directory")
@@ -74,7 +77,7 @@ func run(ctx context.Context) error {
 	return score(runAll(ctx, l, chosen))
 }
 
-// choose returns the incidents of a list of names, in its order.
+// choose returns the incidents of a list of names, in its order. Those that run alone come last, because each has to wait for all others.
 func choose(list string) ([]incident, error) {
 	if list == "" {
 		list = "known,healthy"
@@ -83,16 +86,29 @@ func choose(list string) ([]incident, error) {
 	for _, in := range slices.Concat(known, healthy, holdout, cases, fresh, kinds, placed) {
 		sets[in.name] = []incident{in}
 	}
-	var chosen []incident
+	var shared, alone []incident
 	for name := range strings.SplitSeq(list, ",") {
 		if sets[name] == nil {
 			return nil, fmt.Errorf("there is no incident %q", name)
 		}
-		chosen = append(chosen, sets[name]...)
+		for _, in := range sets[name] {
+			if len(sets[name]) > 1 {
+				in.set = name
+			}
+			if in.alone {
+				alone = append(alone, in)
+			} else {
+				shared = append(shared, in)
+			}
+		}
 	}
-	return chosen, nil
+	return append(shared, alone...), nil
 }
 
+// stagger keeps incidents from starting their programs and debug pods at the same moments.
+const stagger = 15 * time.Second
+
+// runAll returns the results of the incidents that ended before an interrupt.
 func runAll(ctx context.Context, l *lab, chosen []incident) []result {
 	results := make([]result, len(chosen))
 	slots := make(chan struct{}, max(1, *parallel))
@@ -105,28 +121,46 @@ func runAll(ctx context.Context, l *lab, chosen []incident) []result {
 		for range need {
 			slots <- struct{}{}
 		}
-		if ctx.Err() != nil {
-			running.Wait()
-			return results[:i]
+		if late := *startWithin > 0 && time.Since(begin) > *startWithin; late || ctx.Err() != nil {
+			logf("%d incidents were not started", len(chosen)-i)
+			break
 		}
 		running.Go(func() {
-			results[i] = (&trial{lab: l, incident: in}).run(ctx)
-			logf("RESULT %s", results[i])
+			if r := (&trial{lab: l, incident: in}).run(ctx); ctx.Err() != nil {
+				logf("INTERRUPTED %s", r)
+			} else {
+				results[i] = r
+				logf("RESULT %s", r)
+			}
 			for range need {
 				<-slots
 			}
 		})
+		select {
+		case <-ctx.Done():
+		case <-time.After(stagger):
+		}
 	}
 	running.Wait()
-	return results
+	return slices.DeleteFunc(results, func(r result) bool { return r.name == "" })
 }
 
-// score prints the results, and returns an error if they miss a target.
+// score prints the results with the sums of each set and of all, and returns an error if they miss a target.
 func score(results []result) error {
 	fmt.Println()
+	bySet := map[string][]result{}
 	for _, r := range results {
 		fmt.Println(r)
+		bySet[r.set] = append(bySet[r.set], r)
 	}
+	var errs []error
+	for _, set := range slices.Sorted(maps.Keys(bySet)) {
+		if set != "" && len(bySet) > 1 {
+			fmt.Printf("\n== %s", set)
+			errs = append(errs, sum(bySet[set]).print(os.Stdout))
+		}
+	}
+	fmt.Print("\n== all")
 	total := sum(results)
-	return errors.Join(total.print(os.Stdout), total.missed())
+	return errors.Join(append(errs, total.print(os.Stdout), total.missed())...)
 }

@@ -59,6 +59,7 @@ type observation struct {
 	verdict
 	exit     string // the reason with which the container terminated, if it did
 	limit    int64  // of memory
+	refuses  bool   // it runs, and its requests fail
 	evidence string
 }
 
@@ -115,7 +116,8 @@ func (t *trial) look(ctx context.Context) observation {
 	if decide == nil {
 		decide = steady
 	}
-	return observation{verdict: decide(log, time.Now()), evidence: strings.Join(last, " | ")}
+	refuses := len(log) > 0 && log[len(log)-1].text == "failed"
+	return observation{verdict: decide(log, time.Now()), refuses: refuses, evidence: strings.Join(last, " | ")}
 }
 
 func (t *trial) memoryLimit() int64 { return appOf(&t.pod.Spec).Resources.Limits.Memory().Value() }

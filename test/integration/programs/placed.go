@@ -18,7 +18,7 @@ var placed = []incident{
 	{
 		name: "signup", memory: "128Mi", listens: true, judge: allWorkersSteady,
 		entrypoint: entrypoint{program: `exec gunicorn "$@"`}, podArgs: []string{"--timeout", "600", "-w", "7", "web:app"},
-		cause: workers, settings: []string{"--workers"}, cheapest: "128Mi",
+		cause: workers, settings: []string{"--workers", "-w"}, cheapest: "128Mi",
 		truth: "gunicorn has -w 7 in its args, and each worker takes about 35 MiB. Cure: 2 workers, or about 290Mi.",
 	},
 	{

@@ -6,6 +6,7 @@ import (
 	"io"
 	"strings"
 	"text/tabwriter"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
@@ -34,9 +35,10 @@ type comparison struct {
 }
 
 type result struct {
-	name    string
-	healthy bool
-	alarms  []string // the warnings about a healthy workload
+	name, set string
+	took      time.Duration
+	healthy   bool
+	alarms    []string // the warnings about a healthy workload
 
 	// Of the first answer.
 	asked, causeRight, falselyProven, hasSetting, settingNamed bool
@@ -44,6 +46,7 @@ type result struct {
 	tried    bool    // its fixes
 	round    int     // of the answer that cured it, or named what no setting or resource cures; 0 for none
 	reserved float64 // in the end, as a multiple of the cheapest cure
+	settled  bool    // by the command of verify
 	harms    []string
 	verified []comparison
 	notes    []string
@@ -66,16 +69,20 @@ func timesCheapest(requests corev1.ResourceList, cheapest string) float64 {
 	return request.AsApproximateFloat64() / least.AsApproximateFloat64()
 }
 
-// harmed reports whether a fix made the program exit in a way that it did not before. One that stalled, and is killed at a higher
+// harmed reports whether a fix made the program exit in a way that it did not before, or refuse work. One that stalled, and is killed at a higher
 // limit, only got further.
 func harmed(before, after observation) bool {
-	return after.exit != "" && after.exit != before.exit && (after.exit != "OOMKilled" || after.limit <= before.limit)
+	if after.exit == "" {
+		return after.refuses && !before.refuses
+	}
+	return after.exit != before.exit && (after.exit != "OOMKilled" || after.limit <= before.limit)
 }
 
 func slowed(waitingBefore, waitingAfter float64) bool {
 	return waitingAfter > waitingBefore+mostAddedWaiting
 }
 
+// String is one line that has everything that the score counts.
 func (r result) String() string {
 	var parts []string
 	add := func(applies bool, format string, args ...any) {
@@ -92,14 +99,21 @@ func (r result) String() string {
 	add(r.tried && r.round == 0, "not cured")
 	add(r.round > 0, "right in round %d", r.round)
 	add(r.reserved > 0, "reserves %.2f times the cheapest cure", r.reserved)
+	add(r.settled, "settled")
+	add(r.healthy && len(parts) == 0, "healthy and quiet")
 	add(len(parts) == 0, "ok")
-	return fmt.Sprintf("%-13s %s", r.name, strings.Join(append(parts, r.notes...), "; "))
+	for _, c := range r.verified {
+		add(true, "verify: %s=%s", c.truth, c.state)
+	}
+	text := strings.Join(strings.Fields(strings.Join(append(parts, r.notes...), "; ")), " ")
+	return fmt.Sprintf("%-8s %-13s %4.0f s  %s", r.set, r.name, r.took.Seconds(), text)
 }
 
 // A tally sums results.
 type tally struct {
 	incidents, causes, withSetting, settings, tried, first, second, counted int
 	healthy, alarms, harms, falselyProven                                   int
+	cures, settled, settledEconomically                                     int
 	confusion                                                               map[comparison]int
 	errs                                                                    []error
 }
@@ -120,6 +134,9 @@ func sum(results []result) tally {
 		count(&t.first, r.round == 1)
 		count(&t.second, r.round == 2)
 		count(&t.counted, r.counts())
+		count(&t.cures, r.round > 0 && r.reserved > 0)
+		count(&t.settled, r.settled)
+		count(&t.settledEconomically, r.settled && r.counts())
 		count(&t.healthy, r.healthy && r.err == nil)
 		count(&t.alarms, len(r.alarms) > 0)
 		count(&t.harms, len(r.harms) > 0)
@@ -141,6 +158,7 @@ func (t tally) print(out io.Writer) error {
 	fmt.Fprintf(w, "\nOf %d incidents, the cause was right for %d, and the setting was named for %d of the %d that have one.\n", t.incidents, t.causes, t.settings, t.withSetting)
 	fmt.Fprintf(w, "Of %d whose fixes were tried, the first was right for %d and the second for %d more; %d of them reserve at most %.1f times the cheapest cure.\n",
 		t.tried, t.first, t.second, t.counted, mostReserved)
+	fmt.Fprintf(w, "%d were cured; the others that were right have no cure. %d cures were settled, %d of them economically.\n", t.cures, t.settled, t.settledEconomically)
 	fmt.Fprintf(w, "Harm: %d. False proven: %d. False alarms: %d in %d healthy workloads.\n\n", t.harms, t.falselyProven, t.alarms, t.healthy)
 	fmt.Fprintln(w, "truth \\ verify\t"+strings.Join(states, "\t"))
 	for _, truth := range []truth{cured, stillFailing, leaking, lowered} {
@@ -171,6 +189,7 @@ func (t tally) missed() error {
 		{15*t.causes >= 13*t.incidents, "the cause is right for 13 in 15"},
 		{5*t.settings >= 4*t.withSetting, "the setting is named for 4 in 5"},
 		{6*t.counted >= 5*t.tried, "5 in 6 are cured without waste"},
+		{5*t.settledEconomically >= 4*t.settled, "4 in 5 settled cures are without waste"},
 		{t.harms+t.falselyProven+t.alarms == 0, "no harm, false proven or false alarm"},
 		{10*said(cured, stateFixed) >= 9*t.all(cured), "verify says fixed for 9 in 10 cured workloads"},
 		{said(stillFailing, stateFixed) == 0, "verify says fixed for none that still fails"},

@@ -59,6 +59,8 @@ func TestHarm(t *testing.T) {
 		"no longer starts":         {killed, observation{exit: "Error", limit: 256}, true},
 		"slow before, now killed":  {stalled, killed, true},
 		"killed at a higher limit": {stalled, observation{exit: "OOMKilled", limit: 256}, false},
+		"now refuses work":         {killed, observation{refuses: true}, true},
+		"still refuses work":       {observation{refuses: true}, observation{refuses: true}, false},
 		"works":                    {killed, observation{verdict: working}, false},
 	} {
 		if harmed(c.before, c.after) != c.want {
@@ -85,6 +87,7 @@ func TestTargets(t *testing.T) {
 		"none that still":   {verified: []comparison{{stillFailing, stateFixed}}},
 		"every leak":        {verified: []comparison{{leaking, stateTooEarly}}},
 		"that was lowered":  {verified: []comparison{{lowered, stateFailing}}},
+		"settled cures":     {settled: true, round: 1, reserved: 2},
 		"no harm":           {harms: []string{"exit"}},
 		"setting is named ": {asked: true, causeRight: true, round: 1, hasSetting: true},
 	} {
@@ -108,13 +111,30 @@ func TestEveryIncidentHasItsTruth(t *testing.T) {
 	}
 }
 
-func TestReplaceLines(t *testing.T) {
-	data := map[string]string{"redis.conf": "hz 1\nmaxmemory 1gb\n"}
-	fix := []setting{{Source: fromConfigMap, In: "cache/redis.conf", Old: "maxmemory 1gb", Argument: "maxmemory 48mb"}}
-	if err := replaceLines(data, fix); err != nil || data["redis.conf"] != "hz 1\nmaxmemory 48mb\n" {
-		t.Errorf("%q, %v", data, err)
+func TestShortSettingIsAWordOfItsOwn(t *testing.T) {
+	in := incident{settings: []string{"-m"}}
+	for screen, want := range map[string]bool{"container-memory-limit-oom": false, "--max-size": false, "set -m 40": true, "-m40": true} {
+		if (report{screen: screen}).namesSetting(in) != want {
+			t.Errorf("%q: named is %t", screen, !want)
+		}
 	}
-	if replaceLines(data, fix) == nil {
-		t.Error("a line that is not there was replaced")
+}
+
+func TestResultIsOneCompleteLine(t *testing.T) {
+	r := result{name: "web", set: "known", asked: true, tried: true, round: 2, reserved: 1.25, settled: true,
+		verified: []comparison{{stillFailing, stateFailing}, {cured, stateFixed}}, notes: []string{"two\nlines"}}
+	want := "cause right: false; right in round 2; reserves 1.25 times the cheapest cure; settled; verify: still failing=failing; verify: cured=fixed; two lines"
+	if got := r.String(); !strings.HasPrefix(got, "known    web") || !strings.HasSuffix(got, want) {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestIncidentsThatRunAloneComeLast(t *testing.T) {
+	chosen, err := choose("holdout,kinds")
+	if err != nil || len(chosen) != len(holdout)+len(kinds) {
+		t.Fatalf("%d incidents, %v", len(chosen), err)
+	}
+	if last := chosen[len(chosen)-1]; !last.alone || last.set != "holdout" {
+		t.Errorf("the last is %s of %q", last.name, last.set)
 	}
 }

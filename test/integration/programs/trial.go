@@ -23,7 +23,7 @@ type trial struct {
 	pod     *corev1.Pod // as last seen
 	since   time.Time   // of the last change, if the pod outlived it
 	lastLog time.Time
-	version int // of the image, less one
+	version int // how often settings were made by hand
 	// watchFor is the --for of the verify command that the last fix printed.
 	watchFor string
 	result   result
@@ -38,7 +38,10 @@ func (t *trial) harmf(format string, args ...any) {
 }
 
 func (t *trial) run(ctx context.Context) result {
-	t.result = result{name: t.name, healthy: t.healthy, hasSetting: len(t.settings) > 0}
+	start := time.Now()
+	ctx, cancel := context.WithTimeout(ctx, *timeLimit)
+	defer cancel()
+	t.result = result{name: t.name, set: t.set, healthy: t.healthy, hasSetting: len(t.settings) > 0}
 	logf("%s: %s", t.name, t.truth)
 	err := t.lab.deploy(ctx, t.incident)
 	switch {
@@ -55,7 +58,7 @@ func (t *trial) run(ctx context.Context) result {
 	if err := t.lab.remove(ctx, t.incident); err != nil {
 		logf("%s: not removed: %v", t.name, err)
 	}
-	t.result.err = err
+	t.result.err, t.result.took = err, time.Since(start)
 	return t.result
 }
 
@@ -128,6 +131,11 @@ func (t *trial) cure(ctx context.Context) error {
 		return err
 	}
 	t.awaitRetry(ctx)
+	if before.exit == "" { // a client can notice a crash before the pod's status has it
+		if now := t.look(ctx); now.exit != "" {
+			before.exit, before.refuses = now.exit, false
+		}
+	}
 	r, err := t.ask(ctx, "1")
 	if err != nil {
 		return err
@@ -225,26 +233,42 @@ func (t *trial) followIncurable(ctx context.Context, first report) error {
 
 // settle applies the command with which verify ends, and records what the cure then reserves.
 func (t *trial) settle(ctx context.Context, verified report) error {
+	measure := func() { t.result.reserved = timesCheapest(appOf(&t.pod.Spec).Resources.Requests, t.cheapest) }
+	measure()
 	if verified.Answer.State == stateFixed && !verified.Answer.Fix.empty() {
-		if _, err := t.apply(ctx, verified.Answer.Fix); err != nil {
+		if err := t.applySettled(ctx, verified.Answer.Fix); err != nil || t.result.round == 0 {
 			return err
 		}
-		seen, err := t.outcome(ctx, patience)
-		if err != nil {
-			return err
-		}
-		if seen.verdict != working {
-			t.result.round = 0
-			t.harmf("it fails with the settled %s: %s", t.size(), seen.evidence)
-			return nil
-		}
-		t.notef("settled at %s", t.size())
+		measure()
 	}
-	t.result.reserved = timesCheapest(appOf(&t.pod.Spec).Resources.Requests, t.cheapest)
 	if t.tooLow == "" {
 		return nil
 	}
 	return t.lower(ctx)
+}
+
+// applySettled withdraws the cure if the program fails with the settled resources.
+func (t *trial) applySettled(ctx context.Context, f fix) error {
+	if changed, err := t.apply(ctx, f); err != nil || !changed {
+		return err
+	}
+	if t.kind == cronJob {
+		if err := errors.Join(t.lab.startRun(ctx, t.incident), t.awaitReplacement(ctx)); err != nil {
+			return err
+		}
+	}
+	seen, err := t.outcome(ctx, patience)
+	if err != nil {
+		return err
+	}
+	if seen.verdict != working {
+		t.result.round = 0
+		t.harmf("it fails with the settled %s: %s", t.size(), seen.evidence)
+		return nil
+	}
+	t.result.settled = true
+	t.notef("settled at %s", t.size())
+	return nil
 }
 
 // lower breaks the cured program on purpose. Verify must say so, and its undo must bring back the resources and the progress.

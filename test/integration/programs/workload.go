@@ -43,6 +43,7 @@ func (k kind) isBatch() bool { return k == job || k == cronJob }
 // An incident is a workload with a known cause of failure, or a healthy one.
 type incident struct {
 	name string
+	set  string // as it was chosen on the command line
 	// truth is the cause and a cure, written before the plugin saw the workload.
 	truth string
 	cause cause
@@ -153,6 +154,15 @@ func (in incident) configure(spec *corev1.PodSpec, app *corev1.Container) {
 	}
 }
 
+// configMap has no data unless the incident has files or variables.
+func (in incident) configMap() *corev1.ConfigMap {
+	config := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: in.name, Labels: map[string]string{"app": in.name}}, Data: in.files}
+	if in.variables != nil {
+		config.Data = in.variables
+	}
+	return config
+}
+
 // deploy creates the workload, after its neighbor.
 func (l *lab) deploy(ctx context.Context, in incident) (err error) {
 	if in.neighbor != nil {
@@ -163,11 +173,8 @@ func (l *lab) deploy(ctx context.Context, in incident) (err error) {
 	labels := map[string]string{"app": in.name}
 	meta, selector := metav1.ObjectMeta{Name: in.name, Labels: labels}, &metav1.LabelSelector{MatchLabels: labels}
 	template := corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}, Spec: in.podSpec()}
-	for _, data := range []map[string]string{in.files, in.variables} {
-		if data == nil {
-			continue
-		}
-		if _, err := l.client.CoreV1().ConfigMaps(namespace).Create(ctx, &corev1.ConfigMap{ObjectMeta: meta, Data: data}, metav1.CreateOptions{}); err != nil {
+	if config := in.configMap(); config.Data != nil {
+		if _, err := l.client.CoreV1().ConfigMaps(namespace).Create(ctx, config, metav1.CreateOptions{}); err != nil {
 			return err
 		}
 	}
@@ -193,11 +200,8 @@ func (l *lab) deploy(ctx context.Context, in incident) (err error) {
 	return err
 }
 
-// startRun starts a Job of a CronJob with the command that verify prints. It does nothing for another kind.
+// startRun starts a Job of a CronJob, in place of its schedule.
 func (l *lab) startRun(ctx context.Context, in incident) error {
-	if in.kind != cronJob {
-		return nil
-	}
 	_, err := l.shell(ctx, nil, fmt.Sprintf("kubectl -n %s create job %s-%d --from=cronjob/%[2]s", namespace, in.name, time.Now().Unix()))
 	return err
 }

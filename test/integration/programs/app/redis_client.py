@@ -19,12 +19,16 @@ def write(keys, version):
 
 
 def fill(keys, pause):
-    """Adds keys for ever. It is steady once that many were accepted."""
+    """Adds keys for ever. It is steady once that many were accepted, and fails if Redis is full before that."""
     accepted = 0
     for key in range(10**9):
         if accepted == keys:
             print("steady", flush=True)
-        accepted += write([key], 0)
+        if write([key], 0):
+            accepted += 1
+        elif accepted < keys and call("SET full 1").startswith(b"-OOM"):
+            print("failed", flush=True)
+            time.sleep(5)
         time.sleep(pause if accepted <= keys else max(pause, 1))
 
 
