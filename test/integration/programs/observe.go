@@ -83,8 +83,12 @@ func (t *trial) outcome(ctx context.Context, limit time.Duration) (observation, 
 
 func (t *trial) look(ctx context.Context) observation {
 	status := appStatus(t.pod)
+	mustKeepRunning := !t.kind.isBatch() && !t.init
 	for _, end := range []*corev1.ContainerStateTerminated{status.State.Terminated, status.LastTerminationState.Terminated} {
-		if end != nil && !end.FinishedAt.Time.Before(t.since) && (end.ExitCode != 0 || (!t.kind.isBatch() && !t.init)) {
+		if end == nil || end.FinishedAt.Time.Before(t.since) {
+			continue
+		}
+		if end.ExitCode != 0 || mustKeepRunning {
 			return observation{verdict: failing, exit: end.Reason, evidence: fmt.Sprintf("%s, exit code %d", end.Reason, end.ExitCode)}
 		}
 	}

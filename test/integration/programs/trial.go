@@ -70,7 +70,10 @@ func (t *trial) expect(ctx context.Context) (observation, error) {
 		want = working
 	}
 	seen, err := t.outcome(ctx, 2*patience)
-	if err == nil && seen.verdict == undecided && !t.healthy && appStatus(t.pod).State.Running != nil {
+	if err != nil {
+		return seen, err
+	}
+	if seen.verdict == undecided && !t.healthy && appStatus(t.pod).State.Running != nil {
 		var full bool
 		if full, err = t.reachedLimit(ctx); full {
 			t.notef("stalled without a restart")
@@ -325,8 +328,8 @@ func (t *trial) awaitRetry(ctx context.Context) {
 func (t *trial) record(ctx context.Context) error {
 	if err := t.await(ctx, patience, "", func(context.Context) bool {
 		status := appStatus(t.pod)
-		return status.RestartCount > 0 || status.State.Terminated != nil ||
-			status.State.Running != nil && time.Since(status.State.Running.StartedAt.Time) > 10*time.Second
+		hasRunAWhile := status.State.Running != nil && time.Since(status.State.Running.StartedAt.Time) > 10*time.Second
+		return status.RestartCount > 0 || status.State.Terminated != nil || hasRunAWhile
 	}); err != nil {
 		return err
 	}
