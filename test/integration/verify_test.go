@@ -95,6 +95,7 @@ func TestVerifySlowRollout(t *testing.T) {
 	spec := "replicas: 20, progressDeadlineSeconds: 15, strategy: {rollingUpdate: {maxSurge: 1, maxUnavailable: 0}},"
 	workload := strings.Replace(apps("Deployment", "", spec, `{requests: {memory: 64Mi}, limits: {memory: 512Mi}}`), "template: {metadata: {", `template: {metadata: {annotations: {`+slowStart+`: "yes"}, `, 1)
 	admin, _ := h.prepare(t, namespace, setUp{workload: workload, pods: 20})
+	h.addNode(t, namespace+"-2", namespace, "8Gi") // the first has no room for a surge pod
 	admin.must(t, "kubectl set resources deploy/web --limits=memory=1Gi")
 	verify := func(flags ...string) verified {
 		out, errs, _ := h.noderes(t, admin.kubeconfig, append([]string{"verify", "deploy/web", "-n", namespace, "--for=2s", "--access=api", "-o", "json"}, flags...)...)
@@ -138,6 +139,39 @@ func TestVerifyEndsWithoutRunningPod(t *testing.T) {
 	err = cmd.Wait()
 	if t.Log(out.String()); exitStatus(err) != 2 || !strings.HasPrefix(out.String(), "Too early") || !strings.Contains(out.String(), "Unschedulable") {
 		t.Errorf("%v, deleted the pod: %t", err, deleted)
+	}
+}
+
+// After a fix of a CronJob, the watch prints the command that starts a Job, and then follows that Job.
+func TestVerifyAsksForAJob(t *testing.T) {
+	const namespace = "nightly"
+	h := startHungry(t)
+	admin, _ := h.prepare(t, namespace, setUp{workload: `{apiVersion: batch/v1, kind: CronJob, metadata: {name: web},
+		spec: {schedule: "@yearly", suspend: true, jobTemplate: {spec: ` + jobSpec("Never") + `}}}`})
+	h.until(t, namespace, "the pod is killed", func(pods []corev1.Pod) bool { return !isReady(&pods[0]) })
+	admin.must(t, "kubectl set resources cronjob/web --limits=memory=1Gi")
+	cmd := exec.CommandContext(t.Context(), h.plugin, "verify", "cronjob/web", "-n", namespace, "--for=15s", "--rollout-timeout=1m", "--access=api")
+	var out bytes.Buffer
+	cmd.Env, cmd.Stdout = []string{"HOME=" + t.TempDir(), "KUBECONFIG=" + admin.kubeconfig}, &out
+	progress, err := cmd.StderrPipe()
+	if err == nil {
+		err = cmd.Start()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	started, followed := 0, false
+	for lines := bufio.NewScanner(progress); lines.Scan(); {
+		t.Log(lines.Text())
+		if _, command, asks := strings.Cut(lines.Text(), "to start a Job now, run: "); asks {
+			started++
+			admin.must(t, command)
+		}
+		followed = followed || strings.Contains(lines.Text(), "waiting for completion")
+	}
+	err = cmd.Wait()
+	if t.Log(out.String()); exitStatus(err) != 2 || started != 1 || !followed {
+		t.Errorf("%v, started %d Jobs, followed one: %t", err, started, followed)
 	}
 }
 
