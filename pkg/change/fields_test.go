@@ -11,17 +11,17 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 )
 
-// oneObject is a store whose every object has this JSON. The value "masked" is not exact.
-type oneObject string
+// storedJSON is a store whose every object has this JSON. The value "masked" is not exact.
+type storedJSON string
 
-func (o oneObject) ObjectJSON(Object) ([]byte, error) {
+func (o storedJSON) ObjectJSON(Object) ([]byte, error) {
 	if o == "" {
 		return nil, errors.New("not read")
 	}
 	return []byte(o), nil
 }
-func (oneObject) Exact(_ Object, _ []string, value any) bool { return value != "masked" }
-func (oneObject) Refuses(_, _ Edit) string                   { return "" }
+func (storedJSON) Exact(_ Object, _ []string, value any) bool { return value != "masked" }
+func (storedJSON) Refuses(_, _ Edit) string                   { return "" }
 
 func TestChanges(t *testing.T) {
 	const (
@@ -33,7 +33,7 @@ func TestChanges(t *testing.T) {
 	memory := func(q string) corev1.ResourceList { return corev1.ResourceList{"memory": resource.MustParse(q)} }
 	raise := Resources{Container: "app", Own: corev1.ResourceRequirements{Limits: memory("2Gi"), Requests: memory("1Gi")}}
 	for name, c := range map[string]struct {
-		object oneObject
+		object storedJSON
 		steps  Steps
 		want   []string
 	}{

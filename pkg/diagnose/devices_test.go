@@ -121,7 +121,7 @@ func TestWhatIfWithDevices(t *testing.T) {
 
 // No smaller CPU request helps a pod whose devices are the cause, whether or not they can be located.
 func TestRejectedForDevices(t *testing.T) {
-	for position, fix := range map[string]string{"0": "1999m", "": "whatif"} {
+	for position, fix := range map[string]string{"0": "topologyManagerPolicy", "": "whatif"} {
 		b := gpuNode(t, "0", position)
 		pod := withGPUs(bundletest.Whole("b", 2, "2"), 1)
 		pod.Status = corev1.PodStatus{Phase: corev1.PodFailed, Reason: "TopologyAffinityError", Message: "Pod was rejected: Resources cannot be allocated with Topology locality"}
@@ -130,7 +130,7 @@ func TestRejectedForDevices(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if t.Log(screenOf(t, r)); r.Answer.Code != report.TopologyAffinityRefused || (r.Answer.Confidence == report.Proven) != (position != "") || !strings.Contains(r.Answer.Fix.Command, fix) {
+		if t.Log(screenOf(t, r)); r.Answer.Code != report.TopologyAffinityRefused || (r.Answer.Confidence == report.Proven) != (position != "") || !strings.Contains(fmt.Sprint(r.Answer.Fix.Command, r.Answer.Fix.Changes), fix) {
 			t.Errorf("numa_node %q: %+v", position, r.Answer)
 		}
 	}

@@ -3,6 +3,7 @@ package diagnose
 import (
 	"strings"
 
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/coverage"
 	"github.com/noderes/kubectl-noderes/pkg/internal/fragment"
@@ -33,14 +34,20 @@ func describeFragment(c *facts.Pod, subject report.Subject, about string) string
 	return strings.Join(parts, ", ")
 }
 
-// noteUnseen says what a fragment does not show. That matters more than the node's files.
+// describeUnseen names what a fragment does not show. That matters more than the node's files.
+func describeUnseen(c *facts.Pod, d *check.Draft) {
+	if unseen := coverage.Unseen(c, d.Subject.Container); unseen != "" {
+		d.Unread = unseen + ": not in the input; kubectl get pod -o yaml has them"
+	}
+}
+
+// noteUnseen adds the same as a gap.
 func noteUnseen(c *facts.Pod, r *report.Report) {
 	unseen := coverage.Unseen(c, r.Findings[r.LeadIndex()].Subject.Container)
 	if unseen == "" {
 		return
 	}
 	r.Gaps = append(r.Gaps, report.Gap{Wanted: podsFile, Reason: "the input shows only a part of the pod", Costs: unseen, Fix: "the output of kubectl get pod -o yaml"})
-	r.Answer.Unread = unseen + ": not in the input; kubectl get pod -o yaml has them"
 }
 
 // withoutUnknownNames leaves the names empty that the input does not have, so that no program takes a placeholder for a name.

@@ -72,9 +72,10 @@ func manifestReport(s *snapshot.Snapshot, pod *corev1.Pod, o Options) report.Rep
 	}
 	q := questionOf(s, found)
 	q.Tiers = func(r check.Ranking) []check.Tier { return podTiers(r, false) }
-	q.Describe = func(_ []report.Finding, _ int, d *check.Draft) { d.About = describeFragment(c, d.Subject, d.About) }
+	q.Describe = func(_ []report.Finding, _ int, d *check.Draft) {
+		d.About, d.Unread = describeFragment(c, d.Subject, d.About), coverage.SpecUnchecked
+	}
 	findings, answer := q.Answer()
-	answer.Unread = coverage.SpecUnchecked
 	for i := range findings {
 		for j := range findings[i].Because {
 			findings[i].Because[j].Source = "file:" + of.Kind + "/" + of.Name

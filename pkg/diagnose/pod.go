@@ -107,6 +107,9 @@ func podQuestion(c *facts.Pod, o Options) check.Question {
 		Describe: func(findings []report.Finding, _ int, d *check.Draft) {
 			describePod(c, findings, d)
 			showLocalTime(c, d, o.Zone)
+			if c.IsFragment() {
+				describeUnseen(c, d)
+			}
 		},
 	}
 }

@@ -39,7 +39,7 @@ func startCheckedFamily() bundletest.Family {
 			Lacks: []string{"strict-cpu-reservation", "while the kubelet is running"}},
 		{Name: "another machine's memory", On: numa4, Edit: func(b *bundletest.Bundle) {
 			b.Files[b.Root("sys/devices/system/node/node3/meminfo")] = "Node 3 MemTotal:        2097152 kB\n"
-		}, Node: true, Want: []string{invalid}, Text: []string{"memory_manager_state", "stay on NUMA nodes"}, Lacks: []string{"keep CPUs"}},
+		}, Node: true, Want: []string{invalid}, Text: []string{"sudo rm /var/lib/kubelet/memory_manager_state", "kubectl uncordon numa4"}, Lacks: []string{"keep CPUs"}},
 		{Name: "the configuration and the machine, and no more", On: numa4, Edit: unread, Node: true, Want: []string{"node-healthy@ likely"},
 			Text: []string{"the kubelet's configuration", "the reservedMemory totals", "424Mi + evictionHard[memory.available] 600Mi = 1Gi"}, Lacks: []string{"were read", "Manager's checkpoint"}},
 		{Name: "a configuration whose sums differ", On: numa4, Edit: bundletest.InOrder(unread, func(b *bundletest.Bundle) { b.Config(map[string]any{"reservedMemory": nil}) }), Node: true, Loose: true, Not: []string{healthy, missing}},

@@ -13,11 +13,11 @@ import (
 )
 
 // FixLabel is the label of a fix's summary. After a fix that worked, it is only a next step.
-func FixLabel(a report.Answer) string {
+func FixLabel(f report.Fix, state string) string {
 	switch {
-	case a.Fix.NoChange:
+	case f.NoChange:
 		return "Note"
-	case a.State == report.StateFixed:
+	case state == report.StateFixed:
 		return "Next"
 	}
 	return "Fix"
@@ -33,7 +33,7 @@ func VerifyText(f report.Fix) string {
 
 // fix writes the fix of an answer that has one.
 func (p *page) fix(a report.Answer) {
-	f, label := a.Fix, FixLabel(a)
+	f, label := a.Fix, FixLabel(*a.Fix, a.State)
 	if f.Safer != "" {
 		p.labelled(2, label, labelCells, p.palette.plain, f.Safer)
 		label = "Instead"
@@ -197,9 +197,4 @@ func fixInLines(f report.Fix) string {
 		lines = append(lines, step.Command, strings.TrimSuffix(step.YAML, "\n"))
 	}
 	return strings.Join(slices.DeleteFunc(lines, func(line string) bool { return line == "" }), "\n")
-}
-
-// FixOf is a remedy in the form of an answer's fix.
-func FixOf(m report.Remedy) report.Fix {
-	return report.Fix{Summary: m.Summary, NoChange: m.NoChange, Command: m.Command, Changes: m.Changes, Steps: m.Procedure, Caution: m.Caution, Check: m.Check, Undo: m.Undo, Values: m.Values}
 }

@@ -120,7 +120,7 @@ func fixText(r report.Report, i int) string {
 	case hasOwnAnswer && a != nil && a.Fix != nil:
 		return "\n" + fixInLines(*a.Fix)
 	case len(f.Remedies) > 0:
-		return "\n" + fixInLines(FixOf(f.Remedies[0]))
+		return "\n" + fixInLines(f.Remedies[0].AsFix())
 	}
 	return ""
 }

@@ -44,7 +44,7 @@ func markdownFix(b *strings.Builder, a report.Answer) {
 			b.WriteString("\n**" + label + ":** " + markdownText(text) + "\n")
 		}
 	}
-	f, label := a.Fix, FixLabel(a)
+	f, label := a.Fix, FixLabel(*a.Fix, a.State)
 	if f.Safer != "" {
 		labelled(label, f.Safer)
 		label = "Instead"

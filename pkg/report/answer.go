@@ -34,6 +34,12 @@ type Answer struct {
 	More int `json:"more,omitempty"`
 }
 
+// AsFix returns what every format shows of a remedy. An answer adds its alternatives and the command that verifies it.
+func (r Remedy) AsFix() Fix {
+	return Fix{Summary: r.Summary, NoChange: r.NoChange, Command: r.Command, Changes: r.Changes, Steps: r.Procedure, Edits: r.Edits, Settings: r.Settings,
+		Values: r.Values, Risk: r.Risk, Cautions: r.Cautions, Caution: r.Caution, Check: r.Check, Undo: r.Undo}
+}
+
 // Fix is the first thing to do: in words, and as a command that can be pasted.
 type Fix struct {
 	Summary string `json:"summary,omitempty"`

@@ -18,7 +18,7 @@ func TestManifest(t *testing.T) {
 		want Manifest
 		err  string // part of it
 	}{
-		"whole":        {sound, Manifest{1, time.Date(2026, 3, 4, 10, 0, 0, 0, time.UTC), "t", "v1.37.2"}, ""},
+		"whole":        {sound, Manifest{1, time.Date(2026, 3, 4, 10, 0, 0, 0, time.UTC), "t", "v1.37.2", ""}, ""},
 		"unknown keys": {`{"formatVersion":1,"redacted":["x"],"tool":"t"}`, Manifest{FormatVersion: 1, Tool: "t"}, ""},
 		"other case":   {`{"formatVersion":1,"Tool":"t"}`, Manifest{FormatVersion: 1}, ""},
 		"version 2":    {`{"formatVersion":2,"tool":{"name":"t"}}`, Manifest{}, "formatVersion 2 is not supported"},

@@ -115,12 +115,18 @@ func eachWrite(p *packages.Package, visit func(n ast.Node, field string, literal
 func TestCommandsAreBuiltByChange(t *testing.T) {
 	derived := []string{"Remedy.Command", "Remedy.Patch", "Remedy.Edits", "Fix.Command", "Fix.Edits"}
 	eachPackage(t, func(p *packages.Package, report func(ast.Node, string)) {
-		eachWrite(p, func(n ast.Node, field string, _ bool) {
-			if p.Name != "check" && slices.Contains(derived, field) {
+		eachWrite(p, func(n ast.Node, field string, literal bool) {
+			if !mayDerive(p, field, literal) && slices.Contains(derived, field) {
 				report(n, "writes "+field+"; set Steps")
 			}
 		})
 	})
+}
+
+// mayDerive reports whether a write of a derived field is check's, or the copy that Remedy.AsFix makes.
+func mayDerive(p *packages.Package, field string, literal bool) bool {
+	copiesRemedy := p.Name == "report" && literal && strings.HasPrefix(field, "Fix.")
+	return p.Name == "check" || copiesRemedy
 }
 
 // Confidence is given once and can only be lowered.

@@ -30,7 +30,7 @@ func inDiagnose(p *packages.Package) bool { return strings.HasPrefix(p.PkgPath, 
 
 // A question rewords a check.Draft. Nothing else makes an answer, or changes one afterwards.
 func TestOneFunctionBuildsAnAnswer(t *testing.T) {
-	builders := map[string]string{"Answer": "check.NewAnswer", "Fix": "check.FixOf"}
+	builders := map[string]string{"Answer": "check.NewAnswer", "Fix": "report.AsFix"}
 	eachPackage(t, func(p *packages.Package, report func(ast.Node, string)) {
 		eachFunction(p, func(function string, n ast.Node) {
 			for name, builder := range builders {

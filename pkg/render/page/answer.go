@@ -34,7 +34,7 @@ func (d *writer) answer(s section, v render.View) {
 	d.Shut()
 	d.figures(render.FiguresOf(*a))
 	if a.Fix != nil {
-		d.fix(*a)
+		d.fix(*a.Fix, a.State)
 	}
 	if len(s.alsoAffected) > 0 {
 		d.Open(markup.P, markup.Class.Is("so-too"))
@@ -105,8 +105,8 @@ func (d *writer) moment(t metav1.Time) {
 }
 
 // fix is what to do, with a command that one click selects.
-func (d *writer) fix(a report.Answer) {
-	f, label := *a.Fix, render.FixLabel(a)
+func (d *writer) fix(f report.Fix, state string) {
+	label := render.FixLabel(f, state)
 	d.Open(markup.Div, markup.Class.Is("fix"))
 	if f.Safer != "" {
 		d.labelled(label, f.Safer)
@@ -143,7 +143,7 @@ func (d *writer) fix(a report.Answer) {
 }
 
 // fixOf is [writer.fix] for a remedy of a finding.
-func (d *writer) fixOf(m report.Remedy) { d.fix(report.Answer{Fix: new(render.FixOf(m))}) }
+func (d *writer) fixOf(m report.Remedy) { d.fix(m.AsFix(), "") }
 
 // undo is folded, so that its command is not taken for the fix.
 func (d *writer) undo(u *report.Undo) {

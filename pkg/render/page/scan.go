@@ -86,7 +86,7 @@ func (d *writer) rowDetails(r report.Report, v render.View, line render.ScanLine
 	d.figures(row.Answer.Figures)
 	d.labelled("Affects", line.Whom)
 	if f := row.Answer.Fix; f != nil {
-		d.fix(report.Answer{Fix: f})
+		d.fix(*f, row.Answer.State)
 	}
 	d.finding(r.Findings[i], v)
 	d.Shut()

@@ -19,6 +19,8 @@ type Draft struct {
 	Proof string
 	// Gaps are those that bear on this answer.
 	Gaps []report.Gap
+	// Unread, if set, names what the input lacks, in place of the gaps.
+	Unread string
 	// More counts the other findings that are critical or warnings.
 	More int
 	// Again is the command that asks the same question, to which a hint adds its flags. It is empty if there is none.
@@ -56,6 +58,9 @@ func NewAnswer(d Draft) *report.Answer {
 	unread, command := gap.HelpFor(lacking, d.Gaps), ""
 	if text, flag := gap.CutFlag(unread); flag != "" && len(d.Again) > 0 {
 		unread, command = text, d.Again.Flags(flag).String()
+	}
+	if d.Unread != "" {
+		unread, command = d.Unread, ""
 	}
 	return &report.Answer{
 		State: d.State, Title: d.Heading(), Status: d.Status, Subject: d.About, Headline: d.Headline,

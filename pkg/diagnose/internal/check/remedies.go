@@ -149,8 +149,8 @@ func FixOf(remedies []report.Remedy) *report.Fix {
 	usable, alternatives := splitAlternatives(usable)
 	i, afterAdvice := best(usable)
 	r := Spelled(usable[i])
-	fix := &report.Fix{Summary: r.Summary, Command: r.Command, Edits: r.Edits, Settings: r.Settings, Check: r.Check, Risk: r.Risk, Cautions: r.Cautions.Essential(),
-		YAML: r.Steps.Snippet(), Undo: r.Undo, Verify: r.Verify, NoChange: r.NoChange, Guessed: r.Guessed, Changes: r.Changes, Steps: r.Procedure, Values: r.Values}
+	fix := new(r.AsFix())
+	fix.Cautions, fix.YAML, fix.Verify, fix.Guessed = r.Cautions.Essential(), r.Steps.Snippet(), r.Verify, r.Guessed
 	for _, other := range alternatives[:min(len(alternatives), maxAlternatives)] {
 		fix.Instead = append(fix.Instead, other.Summary)
 	}

@@ -55,7 +55,7 @@ const ReasonLargerMachines report.Reason = "LargerMachines"
 const (
 	// smallGroup is the size up to which one node more or less outweighs a slightly larger machine type.
 	smallGroup = 4
-	// heavyOverhead is the share of a node from which per-node pods make a larger machine type worthwhile.
+	// heavyOverhead is the share of a node from which DaemonSet pods make a larger machine type worthwhile.
 	heavyOverhead = 0.25
 	// maxGrowth bounds the simulations, each of which makes room for one more pod.
 	maxGrowth = 6

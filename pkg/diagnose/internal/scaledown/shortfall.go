@@ -20,7 +20,7 @@ type Shortfall struct {
 	Pod      *corev1.Pod
 	Resource corev1.ResourceName
 	node     *disruption.Node
-	// claimed and actual are the allocatable of the NodeClaim and the Node. daemons is what the per-node pods request.
+	// claimed and actual are the allocatable of the NodeClaim and the Node. daemons is what the DaemonSet pods request.
 	claimed, actual, daemons, request resource.Quantity
 }
 
@@ -75,7 +75,7 @@ func shortfallOn(n *disruption.Node, pod *corev1.Pod) *Shortfall {
 	return nil
 }
 
-// room is what the Node has for other than per-node pods, in thousandths.
+// room is what the Node has for other than DaemonSet pods, in thousandths.
 func (s *Shortfall) room() int64 { return s.actual.MilliValue() - s.daemons.MilliValue() }
 
 func (s *Shortfall) amount(q resource.Quantity) string { return Readable(s.Resource, q.MilliValue()) }
@@ -90,7 +90,7 @@ func (s *Shortfall) Text() string {
 func (s *Shortfall) Evidence() []report.Evidence {
 	field := "status.allocatable." + string(s.Resource)
 	return []report.Evidence{
-		PodField(s.Pod, "spec.containers[].resources.requests."+string(s.Resource), s.request.String(), "the per-node pods request another "+s.amount(s.daemons)),
+		PodField(s.Pod, "spec.containers[].resources.requests."+string(s.Resource), s.request.String(), "the DaemonSet pods request another "+s.amount(s.daemons)),
 		{Source: "api:nodeclaims.karpenter.sh/" + s.node.NodeClaim.Name, Field: field, Value: s.claimed.String(), Means: "Karpenter's estimate, by which it launches a node for the pod"},
 		{Source: "api:nodes/" + s.node.Node.Name, Field: field, Value: s.actual.String(), Means: "what the kubelet reports, by which the scheduler rejects the pod"},
 	}

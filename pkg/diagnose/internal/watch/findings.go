@@ -176,7 +176,7 @@ func (v *Verdict) unexplained(c *facts.Pod) report.Finding {
 	if v.Reason == RolloutStuck && v.Pod != nil {
 		code = report.ContainerNotCreated
 		if v.Pod.Ran {
-			code = report.ProbeFailing
+			code = codes[NotReady]
 		}
 	}
 	f := v.finding(code, report.Likely)

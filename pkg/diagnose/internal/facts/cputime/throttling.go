@@ -9,8 +9,8 @@ import (
 // RequestDiffersFromUsage is the reason of a finding that nothing throttles a container, with a request to settle on in SettleFigure.
 const RequestDiffersFromUsage report.Reason = "RequestDiffersFromUsage"
 
-// SettleFigure names the figure with that request.
-const SettleFigure = "cpu"
+// SettleFigure is the kind of the figure with that request.
+const SettleFigure report.FigureKind = "settle"
 
 // HeldByQuota reports whether the cgroup was throttled at all; [Measurement.Throttles] decides whether that matters.
 // known is false if it has no counters, or too few periods.

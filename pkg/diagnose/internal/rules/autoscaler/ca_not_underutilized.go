@@ -105,7 +105,7 @@ func (a *Node) lessUse(u autoscaler.Utilization) []report.Remedy {
 		*perNode.ignored, advice = true, append(advice, how)
 		if less, err := autoscaler.UtilizationOf(a.State.Node, a.verdict.Pods, without, a.At); err == nil && !less.Stays() {
 			threshold.Alternative = !threshold.NoChange
-			return []report.Remedy{{Summary: fmt.Sprintf("To ignore per-node pods, %s. Utilization then drops to %s.", check.Join(advice), share(less.Ratio)), Cautions: everywhere}, threshold}
+			return []report.Remedy{{Summary: fmt.Sprintf("To ignore DaemonSet and static pods, %s. Utilization then drops to %s.", check.Join(advice), share(less.Ratio)), Cautions: everywhere}, threshold}
 		}
 	}
 	return []report.Remedy{threshold}

@@ -72,7 +72,7 @@ func TestCauseAndFirstFix(t *testing.T) {
 		"Go below one CPU":                     {load{0.5, 0.2, 90, 4, running("server", 10, 0), nil}, "Bursts", []string{limit(4)}},
 		"Go sized by the node, below one CPU":  {load{0.1, 0.05, 150, 17, running("server", 40, 0), nil}, "TooManyThreads", []string{limit(1), env("GOMAXPROCS", 1)}},
 		"a numeric library":                    {load{4, 1, 60, 32, running("python3", 33, 0), nil}, "TooManyThreads", []string{"OMP_NUM_THREADS=4"}},
-		"a library's own variable":             {load{4, 1, 60, 16, running("python3", 17, 0), set("MKL_NUM_THREADS", "16")}, "TooManyThreads", []string{"MKL_NUM_THREADS=4"}},
+		"a library's own variable":             {load{4, 1, 60, 16, running("python3", 17, 0), set("MKL_NUM_THREADS", "16")}, "TooManyThreads", []string{env("MKL_NUM_THREADS", 4)}},
 		"a program of the table":               {load{2, 0.9, 90, 20, running("haproxy", 32, 0), nil}, "TooManyThreads", []string{"nbthread 2"}},
 		"a pool for I/O":                       {load{1, 0.3, 60, 4, running("node", 20, 0), set("UV_THREADPOOL_SIZE", "16")}, "Bursts", []string{limit(4)}},
 		"application threads of a JVM":         {load{0.4, 0.11, 90, 4, running("java", 20, 0), nil}, "Bursts", []string{limit(4)}},

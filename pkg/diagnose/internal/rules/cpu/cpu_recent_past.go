@@ -77,7 +77,7 @@ func (c *Pod) mayRecur(k Container, f *report.Finding) {
 
 // withdraw turns an all-clear into an open question, with the command that decides it.
 func (c *Pod) withdraw(f *report.Finding, reason report.Reason, evidence []report.Evidence) {
-	f.Figures = slices.DeleteFunc(f.Figures, func(figure report.Figure) bool { return figure.Name == cputime.SettleFigure })
+	f.Figures = report.Figures(f.Figures).Without(cputime.SettleFigure)
 	f.Role, f.Reason, f.Title = report.RoleUnknown, reason, "Inconclusive"
 	f.Because = append(f.Because, evidence...)
 	f.Cap(report.Likely)

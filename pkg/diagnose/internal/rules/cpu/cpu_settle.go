@@ -52,5 +52,5 @@ func (c *Pod) settle(k Container, f *report.Finding) {
 	}
 	r.Effect = fmt.Sprintf("%g × %s, the larger of the averages in the sample and since the start. Keep the present values if the load is higher at other times.", factor, check.Cores(peak))
 	f.Reason, f.Remedies = cputime.RequestDiffersFromUsage, append([]report.Remedy{r}, f.Remedies...)
-	f.Figures = append(f.Figures, report.Figure{Name: cputime.SettleFigure, Text: fmt.Sprintf("%s uses %s and requests %s. %s", k.Name, check.Cores(peak), check.Cores(request), advice)})
+	f.Figures = append(f.Figures, report.Figure{Kind: cputime.SettleFigure, Name: "cpu", Text: fmt.Sprintf("%s uses %s and requests %s. %s", k.Name, check.Cores(peak), check.Cores(request), advice)})
 }
