@@ -276,3 +276,41 @@ func TestImpossibleCPUMaxIsAGap(t *testing.T) {
 		t.Errorf("%s: %s; gaps %v", r.Answer.Code, r.Answer.Headline, r.Gaps)
 	}
 }
+
+func TestFragmentsInventNothing(t *testing.T) {
+	const kill = "Last State: Terminated\n  Reason: OOMKilled\n  Exit Code: 137\nRestart Count: 1\nLimits:\n  memory: 128Mi\n"
+	const owned = "Name: web-0\nNamespace: shop\nControlled By: StatefulSet/web\nContainers:\n  app:\n"
+	for _, text := range []string{
+		kill, owned + kill,
+		"Node didn't have enough resource: cpu, requested: 500, used: 1900, capacity: 2000\n",
+		"Warning  NodeAffinity  9s  kubelet  Predicate NodeAffinity failed\n",
+		"Warning  UnexpectedAdmissionError  9s  kubelet  no set of running pods found to reclaim resources: [(res: memory, q: 1048576), ]\n",
+	} {
+		out, errOut, status := runWithInput(t, text, "explain", "pod", "--from=-")
+		if found := regexp.MustCompile(`<none>|<unknown|one pending`).FindString(out); found != "" || status != 0 {
+			t.Errorf("%q in %s%s", found, out, errOut)
+		}
+	}
+}
+
+func TestManifestChangesHaveOldValues(t *testing.T) {
+	reports, _, errOut := explainPaste(t, pasted(t, "sidecar.yaml"))
+	if len(reports) != 1 {
+		t.Fatal(errOut)
+	}
+	if got := reports[0].Answer.Fix.Changes; len(got) != 1 || got[0].Field != "requests.cpu" || got[0].Old != "2" || got[0].New != "4" {
+		t.Errorf("%+v", got)
+	}
+}
+
+func TestTooManyFragments(t *testing.T) {
+	const kill = "    Last State:     Terminated\n      Reason:       OOMKilled\n"
+	for text, want := range map[string]string{
+		strings.Repeat(kill, 1001):                            "more than 1000 parts",
+		strings.Repeat("web-0  1/2  OOMKilled  3  2m\n", 501): "after the first 500",
+	} {
+		if _, _, errOut := explainPaste(t, text); !strings.Contains(errOut, want) {
+			t.Errorf("no %q in %s", want, errOut)
+		}
+	}
+}

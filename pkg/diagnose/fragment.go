@@ -3,6 +3,7 @@ package diagnose
 import (
 	"strings"
 
+	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/coverage"
@@ -55,7 +56,11 @@ func withoutUnknownNames(r report.Report) report.Report {
 	clearNames(&r.Metadata.Namespace, &r.Metadata.Name, &r.Metadata.Node)
 	for i := range r.Findings {
 		clearSubject(&r.Findings[i].Subject)
+		for _, remedy := range r.Findings[i].Remedies {
+			clearChanges(remedy.Changes)
+		}
 	}
+	clearAnswer(r.Answer)
 	if r.Scan == nil {
 		return r
 	}
@@ -63,6 +68,7 @@ func withoutUnknownNames(r report.Report) report.Report {
 		row := &r.Scan.Rows[i]
 		clearSubject(&row.Subject)
 		clearNames(&row.Owner)
+		clearAnswer(row.Answer)
 		for j := range row.Workloads {
 			clearSubject(&row.Workloads[j])
 		}
@@ -71,6 +77,19 @@ func withoutUnknownNames(r report.Report) report.Report {
 		}
 	}
 	return r
+}
+
+func clearAnswer(a *report.Answer) {
+	if a != nil && a.Fix != nil {
+		clearChanges(a.Fix.Changes)
+	}
+}
+
+func clearChanges(changes []change.FieldChange) {
+	for i := range changes {
+		c := &changes[i]
+		clearNames(&c.Object.Namespace, &c.Object.Name, &c.Container)
+	}
 }
 
 func clearSubject(s *report.Subject) { clearNames(&s.Namespace, &s.Name, &s.Container) }

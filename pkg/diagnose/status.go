@@ -80,8 +80,9 @@ func (s statusReasons) reconciled(f report.Finding) string {
 	if f.Category() != report.CategoryOOMKill || k.Status == nil || k.Status.RestartCount == 0 {
 		return ""
 	}
+	stateUnseen := k.Status.State == corev1.ContainerState{}
 	switch restarts := float64(k.Status.RestartCount); {
-	case f.Harm <= restarts:
+	case f.Harm <= restarts, stateUnseen:
 		return ""
 	case f.Harm == restarts+1 && !k.Running():
 		return " and one pending"

@@ -5,6 +5,7 @@ import (
 	"regexp"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/fragment"
+	"github.com/noderes/kubectl-noderes/pkg/internal/unwrap"
 )
 
 // kubeletLine is a line of a kubelet's log, or of a program that has the kubelet within it: with the host's name before it, as the journal
@@ -17,19 +18,23 @@ var nodeAttribute = regexp.MustCompile(`\bnode="([a-z0-9.-]{1,253})"`)
 // kernelLine is a line of a kernel's log, recognized by its timestamp, its sender, or the text of an OOM kill.
 var kernelLine = regexp.MustCompile(`(?m)^(?:<[0-9]{1,3}>)?\[ *[0-9]{1,9}\.[0-9]{6}\] |^[^\n]{0,80} ([A-Za-z0-9.-]{1,253}) kernel: |invoked oom-killer: |oom-kill:constraint=| killed as a result of limit of |Memory cgroup (?:out of memory|stats for)|Out of memory: Kill|Killed process [0-9]+ \(`)
 
+func findKernelLine(text []byte) [][]byte {
+	return unwrap.FindNear(kernelLine, text, "] ", " kernel: ", "oom-kill", " killed as ", "Memory cgroup ", "Kill")
+}
+
 // logSniffBytes identify a kubelet's log.
 const logSniffBytes = 64 << 10
 
 // IsLog reports whether a text has lines of a kubelet's or a kernel's log.
 func IsLog(text []byte) bool {
-	return kubeletLine.Match(text[:min(logSniffBytes, len(text))]) || kernelLine.Match(text)
+	return kubeletLine.Match(text[:min(logSniffBytes, len(text))]) || findKernelLine(text) != nil
 }
 
 // AddLog adds a kubelet's or a kernel's log, or a journal with both, to the node that it names, or else to the given one. It returns
 // that node, or "" if the text is no such log.
 func (b *Builder) AddLog(data []byte, node string) (string, error) {
 	start := data[:min(logSniffBytes, len(data))]
-	byKubelet, byKernel := kubeletLine.FindSubmatch(start), kernelLine.FindSubmatch(data)
+	byKubelet, byKernel := kubeletLine.FindSubmatch(start), findKernelLine(data)
 	if byKubelet == nil && byKernel == nil {
 		return "", nil
 	}

@@ -11,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/fragment"
+	"github.com/noderes/kubectl-noderes/pkg/internal/unwrap"
 )
 
 // Result is what a text describes.
@@ -23,6 +24,8 @@ type Result struct {
 	// Broken are the objects that were left out, and Other counts those of other kinds.
 	Broken []Broken
 	Other  int
+	// Err is set if a text exceeds a limit. Nothing was added then.
+	Err error
 }
 
 // Broken is an object that could not be rebuilt.
@@ -42,14 +45,23 @@ var (
 )
 
 // Recognizes reports whether a text has any part of the output of kubectl describe.
-func Recognizes(text []byte) bool { return signature.Match(text) }
+func Recognizes(text []byte) bool { return unwrap.FindNear(signature, text, signatureHints...) != nil }
+
+var signatureHints = []string{
+	"Name:", "State:", "Reason:", "Exit Code:", "Restart Count:", "Limits:", "Requests:", "Capacity:", "Allocatable:", "Normal", "Warning", "Ready", "Pressure",
+}
 
 // Parse adds the objects of texts to a set. fallback is taken as the time of printing if they do not give one; it may be zero.
 func Parse(into *fragment.Set, fallback time.Time, texts ...string) Result {
 	r := Result{Set: into}
 	var all []*object
 	for _, text := range texts {
-		for _, lines := range split(text) {
+		objects, err := split(text)
+		if err != nil {
+			r.Err = err
+			return r
+		}
+		for _, lines := range objects {
 			if o := r.read(blocks(lines)); o != nil {
 				all = append(all, o)
 			}

@@ -1,6 +1,7 @@
 package describe
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -12,6 +13,9 @@ import (
 // An outline writes each object again as kubectl indents it, with a cutMark wherever lines may be missing.
 
 const cutMark = "...:"
+
+// maxUnnamed bounds the fragments of a text. One can be a single line, so the size of the text does not.
+const maxUnnamed = 1_000
 
 // The keys of each level. Those of a container are in the order in which kubectl prints them.
 var (
@@ -58,15 +62,20 @@ type outline struct {
 	// implied is where the object has the header of containers that the text did not, or -1.
 	implied    int
 	containers fragment.Names
+	// unnamed counts the objects that do not begin with their name.
+	unnamed int
 }
 
 // split returns the lines of each object.
-func split(text string) [][]string {
+func split(text string) ([][]string, error) {
 	o := &outline{rest: linesOf(text)}
 	for ; len(o.rest) > 0; o.rest = o.rest[1:] {
 		o.place(o.rest[0])
+		if o.unnamed > maxUnnamed {
+			return nil, fmt.Errorf("more than %d parts of kubectl describe output without a Name: pass the output of kubectl get pods -o json", maxUnnamed)
+		}
 	}
-	return o.objects
+	return o.objects, nil
 }
 
 // grepPrefix is what grep -n puts before a line.
@@ -224,7 +233,10 @@ func (o *outline) beginsContainer(l line) bool {
 }
 
 func (o *outline) begin() {
-	*o = outline{objects: append(o.objects, nil), rest: o.rest, implied: -1}
+	*o = outline{objects: append(o.objects, nil), rest: o.rest, implied: -1, unnamed: o.unnamed}
+	if o.rest[0].key != "Name" {
+		o.unnamed++
+	}
 }
 
 func (o *outline) openContainer(name string) {

@@ -37,6 +37,9 @@ func (r *reading) described(in io.Reader, name string, at time.Time) error {
 		return err
 	}
 	found := describe.Parse(&fragment.Set{}, at, string(data))
+	if found.Err != nil {
+		return found.Err
+	}
 	if len(found.Pods)+len(found.Nodes) == 0 {
 		return errNothingDescribed(found)
 	}

@@ -107,7 +107,7 @@ func (p *paste) sort(blocks []unwrap.Block) {
 		if !taken {
 			run = append(run, b)
 		}
-		if !taken && !snapshot.IsLog(b.Text) && fragment.HasLines(string(b.Text)) {
+		if !taken && fragment.HasLines(string(b.Text)) && !snapshot.IsLog(b.Text) {
 			p.lines = append(p.lines, string(b.Text))
 		}
 	}
@@ -115,7 +115,7 @@ func (p *paste) sort(blocks []unwrap.Block) {
 }
 
 func (p *paste) takeYAML(b unwrap.Block) bool {
-	isObject := objectStart().Match(b.Text)
+	isObject := unwrap.FindNear(objectStart(), b.Text, "apiVersion", "kind", "items") != nil
 	var s *snapshot.Snapshot
 	if isObject {
 		var err error
@@ -196,6 +196,9 @@ func (p *paste) build(at time.Time) (*snapshot.Snapshot, Summary, error) {
 		r.summary.Layout = describeLayout
 	}
 	found := describe.Parse(&p.fragments, at, p.described...)
+	if found.Err != nil {
+		return nil, Summary{}, found.Err
+	}
 	if !slices.ContainsFunc(slices.Concat(p.pods, found.Pods), showsStatus) {
 		p.fragments.AddLines(strings.Join(p.lines, ""))
 	}

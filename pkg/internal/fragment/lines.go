@@ -10,18 +10,20 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
+	"github.com/noderes/kubectl-noderes/pkg/internal/unwrap"
 )
 
 // messages are those of the kubelet and the scheduler that imply their reason. People quote them alone.
 var messages = []struct {
 	pattern lazyregexp.Regexp
 	reason  string
+	hints   []string
 }{
-	{lazyregexp.New(`The node was low on resource: [a-z-]+\..*|(?:Pod ephemeral local storage usage|Usage of EmptyDir volume "[^"]+") exceeds the .*`), "Evicted"},
-	{lazyregexp.New(`SMT Alignment Error: .*`), "SMTAlignmentError"},
-	{lazyregexp.New(`Resources cannot be allocated with Topology locality`), "TopologyAffinityError"},
-	{lazyregexp.New(`Node didn't have enough resource: (\S+), requested: .*`), "OutOf$1"},
-	{lazyregexp.New(`\b0/[0-9]+ nodes are available: .*`), "FailedScheduling"},
+	{lazyregexp.New(`The node was low on resource: [a-z-]+\..*|(?:Pod ephemeral local storage usage|Usage of EmptyDir volume "[^"]+") exceeds the .*`), "Evicted", []string{"low on resource", "exceeds the"}},
+	{lazyregexp.New(`SMT Alignment Error: .*`), "SMTAlignmentError", []string{"SMT"}},
+	{lazyregexp.New(`Resources cannot be allocated with Topology locality`), "TopologyAffinityError", []string{"Topology"}},
+	{lazyregexp.New(`Node didn't have enough resource: (\S+), requested: .*`), "OutOf$1", []string{"enough resource"}},
+	{lazyregexp.New(`\b0/[0-9]+ nodes are available: .*`), "FailedScheduling", []string{"nodes are available"}},
 }
 
 // killedRow is a row of kubectl get pods.
@@ -29,24 +31,32 @@ var killedRow = lazyregexp.New(`(?m)^[ \t]*(?:([a-z0-9-]+)[ \t]+)?([a-z0-9][a-z0
 
 // HasLines reports whether [Set.AddLines] finds anything in a text.
 func HasLines(text string) bool {
+	data := []byte(text)
 	for _, m := range messages {
-		if m.pattern().MatchString(text) {
+		if unwrap.FindNear(m.pattern(), data, m.hints...) != nil {
 			return true
 		}
 	}
-	return killedRow().MatchString(text)
+	return unwrap.FindNear(killedRow(), data, "OOMKilled") != nil
 }
 
 // AddLines adds what single lines say: a row of kubectl get pods with the status OOMKilled, or else a message without its event.
 // It is for a text that shows no other status, because such a line usually repeats one.
 func (s *Set) AddLines(text string) {
-	rows := killedRow().FindAllStringSubmatch(text, maxParts)
+	rows := killedRow().FindAllStringSubmatch(text, maxParts+1)
+	if len(rows) > maxParts {
+		rows = rows[:maxParts]
+		s.Drop("the rows of kubectl get pods after the first %d that say OOMKilled: pass the output of kubectl get pods -o json", maxParts)
+	}
 	for _, row := range rows {
 		restarts, _ := strconv.ParseInt(row[3], 10, 32) // nine digits fit
 		s.addKill(row[1], row[2], int32(restarts))
 	}
+	if len(rows) > 0 {
+		return
+	}
 	for _, m := range messages {
-		if at := m.pattern().FindStringSubmatchIndex(text); at != nil && len(rows) == 0 {
+		if at := m.pattern().FindStringSubmatchIndex(text); at != nil {
 			event := corev1.Event{Reason: string(m.pattern().ExpandString(nil, m.reason, text, at)), Message: strings.TrimRight(text[at[0]:at[1]], "*`\"' ")}
 			s.AddPod(podOfEvents(metav1.ObjectMeta{}, []corev1.Event{event}), nil)
 		}

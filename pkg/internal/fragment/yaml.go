@@ -9,6 +9,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
+	"github.com/noderes/kubectl-noderes/pkg/internal/unwrap"
 )
 
 var (
@@ -23,7 +24,9 @@ var (
 const cutKey = "_"
 
 // IsYAML reports whether a text has a key of a pod's status, its resources or an event, in YAML or JSON.
-func IsYAML(text string) bool { return knownKey().MatchString(text) }
+func IsYAML(text string) bool {
+	return unwrap.FindNear(knownKey(), []byte(text), "ontainer", "lastState", "terminated", "waiting", "limits", "requests", "involvedObject", "reason") != nil
+}
 
 // IsElision reports whether a line stands for lines that were left out.
 func IsElision(line string) bool { return elision().MatchString(line) }

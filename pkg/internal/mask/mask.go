@@ -37,8 +37,9 @@ var patterns = []struct {
 	{[]string{"' exited with"}, lazyregexp.New(`(?s)(command ').*?(' exited with)`), "${1}" + Masked + "${2}"},
 	{[]string{"hook ("}, lazyregexp.New(`(?s)(lifecycle hook \().*?(\) for Container)`), "${1}" + Masked + "${2}"},
 	{[]string{"Mounting arguments"}, lazyregexp.New(`(Mounting arguments:.* -o )\S+`), "${1}" + Masked},
-	// URLs and data source names. Digits before a slash are a port if a longer path follows them.
+	// URLs and data source names. Digits before a slash are a port if a longer path follows them, which a database has not.
 	{[]string{"@"}, lazyregexp.New(`(://)[^\s/:@"]*:(?:[^\s"/]*|[0-9]*[^\s"0-9/][^\s"]*|[0-9]*/[^\s"/]+)@`), "${1}" + Masked + "@"},
+	{[]string{"@"}, lazyregexp.New(`(\b(?:postgres|mysql|mariadb|redis|amqp|mongodb)[\w+]*://)[^\s/:@"]*:[^\s"]*@`), "${1}" + Masked + "@"},
 	{[]string{"p://", "ps://", "ssh://", "git://", "P://", "PS://"}, lazyregexp.New(`((?i:https?|ssh|git)://)[^\s/:@"]+@`), "${1}" + Masked + "@"},
 	{[]string{"?"}, lazyregexp.New(`(/[^\s"'?]*\?)[^\s"'\\]*[^\s"'\\:,.)]`), "${1}" + Masked},
 	{[]string{"@tcp("}, lazyregexp.New(`[^\s:"'=]+:[^\s"']+@tcp\(`), Masked + "@tcp("},
@@ -50,11 +51,11 @@ var patterns = []struct {
 	{[]string{"curl "}, lazyregexp.New(`(\bcurl (?:[^\n]*? )?(?:-u|--user) ['"]?)[^\s:'"]*:[^\s'"]+`), "${1}" + Masked},
 	{[]string{"mysql", "mariadb"}, lazyregexp.New(`(\b(?:mysql|mariadb)[\w-]* (?:[^\n]*? )?-p['"]?)[^\s'"]+`), "${1}" + Masked},
 	{[]string{"-cli ", "sshpass ", " login ", "mongo", "sqlcmd "}, lazyregexp.New(`(\b(?:(?:redis|valkey|keydb)-cli (?:[^\n]*? )??-a|(?:sshpass|(?:docker|podman|oc|az|registry) login|mongo\w*) (?:[^\n]*? )??-p|sqlcmd (?:[^\n]*? )?-P) +)` + argument), "${1}" + Masked},
-	{[]string{"PASSWORD ", "assword ", " BY ", " by '"}, lazyregexp.New(`((?i:\bpassword|\bidentified (?:with \w+ )?by) +\\*')(?:[^'\n]|'')+?(\\*'(?:[^']|$))`), "${1}" + Masked + "${2}"},
+	{[]string{"PASSWORD ", "assword ", " BY ", " by '"}, lazyregexp.New(`((?i:\bpassword|\bidentified (?:with \w+ )?by) +[EN]?\\*')(?:[^'\n]|'')+?(\\*'(?:[^']|$))`), "${1}" + Masked + "${2}"},
 	{[]string{"requirepass ", "masterauth "}, lazyregexp.New(`(\b(?:requirepass|masterauth) \\?['"]?)[^\s'"\\]+`), "${1}" + Masked},
 	{[]string{"assword>"}, lazyregexp.New(`(<\w*[Pp]assword>)[^<\n]+(</)`), "${1}" + Masked + "${2}"},
-	// Credentials that are known by their form. A capital letter distinguishes them from the names of objects.
-	{tokenPrefixes, lazyregexp.New(`\b(?:` + strings.ReplaceAll(strings.Join(tokenPrefixes, "|"), ".", `\.`) + `)[\w-]*[A-Z][\w-]{8,}`), Masked},
+	// Credentials that are known by their form. A capital letter or a very long word distinguishes them from the names of objects.
+	{tokenPrefixes, lazyregexp.New(`\b(?:` + strings.ReplaceAll(strings.Join(tokenPrefixes, "|"), ".", `\.`) + `)(?:[\w-]*[A-Z][\w-]{8,}|(?:proj-)?[a-z0-9]{20}[\w-]*)`), Masked},
 	{[]string{slackHook}, lazyregexp.New(`\b(hooks\.slack\.com/services/)[\w/]+`), "${1}" + Masked},
 	{[]string{"eyJ"}, lazyregexp.New(`\beyJ[\w-]{8,}\.[\w-]{8,}\.[\w-]*`), Masked},
 	{[]string{"AKIA", "ASIA"}, lazyregexp.New(`\bA[KS]IA[A-Z0-9]{16}\b`), Masked},
@@ -71,7 +72,7 @@ func Text(text string) string {
 			text = replace(text, m.pattern(), m.with)
 		}
 	}
-	return maskNamed(text)
+	return maskNamed(text, false)
 }
 
 func replace(text string, pattern *regexp.Regexp, with string) string {

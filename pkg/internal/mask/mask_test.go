@@ -161,8 +161,24 @@ func TestMessageKeepsBothEnds(t *testing.T) {
 }
 
 func TestLogKeepsItsHost(t *testing.T) {
-	const head = "Jan  5 02:12:02 iZbp1a2b3c4d5e6f7g8h9iZ kubelet[7]: "
+	const head = "Mar  9 10:10:00 iZxy1a2b3c4d5e6f7g8h9iZ kubelet[7]: "
 	if got := string(Log([]byte(head + "bad aB3dE5gH7jK9mN1pQ2sT\n"))); got != head+"bad xxxxx\n" {
 		t.Error(got)
+	}
+}
+
+func TestMessageMasksWholeValues(t *testing.T) {
+	for text, want := range map[string]string{
+		"INFO DB_PASSWORD=correct horse battery PORT=5":  "INFO DB_PASSWORD=xxxxx PORT=5",
+		"Server=a;Password=hu sh;User Id=b":              "Server=a;Password=xxxxx;User Id=b",
+		"run --password=hush now, with token=hush again": "run --password=xxxxx now, with token=xxxxx again",
+		"to postgres://app:1/hu/sh@db:5432/x":            "to postgres://xxxxx@db:5432/x",
+		"ALTER USER a WITH PASSWORD E'hush'":             "ALTER USER a WITH PASSWORD E'xxxxx'",
+		"bad sk-proj-" + strings.Repeat("hush1", 4):      "bad xxxxx",
+		"pod sk-proj-web-5d8f7c9b64-x2k9q":               "pod sk-proj-web-5d8f7c9b64-x2k9q",
+	} {
+		if got := Message(text, MaxMessageBytes); got != want || Message(got, MaxMessageBytes) != got {
+			t.Errorf("%s\n got %s\nwant %s", text, got, want)
+		}
 	}
 }

@@ -15,7 +15,7 @@ const (
 // Message is [Text] for free text that a program wrote. A list of patterns is always behind, so it also masks words that look random,
 // and cuts the middle out of a text that is longer than maxBytes.
 func Message(text string, maxBytes int) string {
-	text = maskRandom(Text(text))
+	text = maskFreeText(text)
 	if len(text) <= maxBytes {
 		return text
 	}
@@ -28,7 +28,14 @@ func Message(text string, maxBytes int) string {
 	if i := strings.IndexAny(tail, " \n"); i >= 0 && i < keep/2 {
 		tail = tail[i+1:]
 	}
-	return maskRandom(Text(strings.ToValidUTF8(head+omitted+tail, string(utf8.RuneError))))
+	return maskFreeText(strings.ToValidUTF8(head+omitted+tail, string(utf8.RuneError)))
+}
+
+func maskFreeText(text string) string {
+	if text = Text(text); strings.Contains(text, "="+Masked+" ") {
+		text = maskNamed(text, true)
+	}
+	return maskRandom(text)
 }
 
 // minRandomLength is that of the shortest word that is judged: below it, too many identifiers look random.

@@ -6,7 +6,8 @@ import (
 )
 
 // maskNamed masks the values of names that denote a credential: name=value, name: value, "name": "value" and --name value.
-func maskNamed(text string) string {
+// An unquoted value can have spaces if its name begins a line, or in free text, where nothing shows that a command follows it.
+func maskNamed(text string, freeText bool) string {
 	var out strings.Builder
 	copied := 0
 	for i := 0; i < len(text); {
@@ -18,7 +19,7 @@ func maskNamed(text string) string {
 			i++
 			continue
 		}
-		if from, to := valueOf(text, start, i); to > from {
+		if from, to := valueOf(text, start, i, freeText); to > from {
 			out.WriteString(text[copied:from])
 			out.WriteString(Masked)
 			copied, i = to, to
@@ -31,7 +32,7 @@ func maskNamed(text string) string {
 }
 
 // valueOf locates the credential that follows the name text[start:end]. The range is empty if there is none.
-func valueOf(text string, start, end int) (from, to int) {
+func valueOf(text string, start, end int, freeText bool) (from, to int) {
 	before, name, rest := text[:start], text[start:end], text[end:]
 	if stated := statedValue(name, rest); stated > 0 {
 		opening := quoteAt(rest[stated:])
@@ -60,7 +61,10 @@ func valueOf(text string, start, end int) (from, to int) {
 	from = len(text) - len(value) + len(opening)
 	to = from + valueLength(text[from:], opening)
 
-	if unquoted := opening == "" && closing == ""; unquoted && separator != " " && beginsLine(before) {
+	unquoted := opening == "" && closing == ""
+	isAssignment := separator == "=" && name[0] != '-' && !isProse(name)
+	mayHaveSpaces := (separator != " " && beginsLine(before)) || (freeText && isAssignment)
+	if unquoted && mayHaveSpaces {
 		to = from + lineValueLength(text[from:], to-from)
 	}
 

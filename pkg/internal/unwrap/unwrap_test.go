@@ -3,6 +3,8 @@ package unwrap
 import (
 	"errors"
 	"math/rand/v2"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -73,4 +75,19 @@ func FuzzBlocks(f *testing.F) {
 			line = b.Line
 		}
 	})
+}
+
+func TestFindNearAgreesWithThePattern(t *testing.T) {
+	pattern := regexp.MustCompile(`(?m)^ *Limits:\s+(cpu|memory): [0-9]$`)
+	parts := []string{"Limits:", " Limits:", "\n", "\n", "\n", " ", "cpu: 1", "memory: 2", "other"}
+	rng := rand.New(rand.NewPCG(5, 6))
+	for range 20_000 {
+		var text []byte
+		for range rng.IntN(14) {
+			text = append(text, parts[rng.IntN(len(parts))]...)
+		}
+		if got, want := FindNear(pattern, text, "Limits:"), pattern.FindSubmatch(text); !slices.EqualFunc(got, want, slices.Equal) {
+			t.Fatalf("%q: got %q, want %q", text, got, want)
+		}
+	}
 }

@@ -5,8 +5,11 @@ import (
 	"slices"
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/internal/fragment"
 	"github.com/noderes/kubectl-noderes/pkg/internal/program"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -27,8 +30,20 @@ func Changes(s *snapshot.Snapshot, subject report.Subject, r report.Remedy) (out
 // changesOfPod are the changes of a fix that has no edits, as the next pod will show them.
 func (in intent) changesOfPod() []change.FieldChange {
 	pod := in.pod.Object
-	return change.SetResources(change.Pod(pod.Namespace, pod.Name), in.want).Changes(podFallback{stored: stored{in.pod.Snap}})
+	steps, store := change.SetResources(change.Pod(pod.Namespace, pod.Name), in.want), podFallback{stored: stored{in.pod.Snap}}
+	if in.pod.IsManifest() {
+		return steps.Changes(manifestPod{store, pod})
+	}
+	return steps.Changes(store)
 }
+
+// manifestPod is a store with the pod of a manifest's template, which the snapshot does not list.
+type manifestPod struct {
+	podFallback
+	pod *corev1.Pod
+}
+
+func (m manifestPod) ObjectJSON(change.Object) ([]byte, error) { return json.Marshal(m.pod) }
 
 // podFallback takes the subject pod for the template of its workload, if that was not read. An undo must not: admission may have
 // changed the pod. But its values are the ones in effect.
@@ -64,8 +79,31 @@ func (p podFallback) Exact(o change.Object, path []string, value any) bool {
 	if p.standsIn(o) {
 		o = change.Pod(p.subject.Namespace, p.subject.Name)
 	}
+	if value == nil && p.unseen(o, path) {
+		return false
+	}
 	if options, _ := value.(string); options != "" && slices.Contains(path, "env") { // their order matters to an undo, but not to a reader
 		return !strings.Contains(options, program.Omitted) && unredacted(options)
 	}
 	return p.stored.Exact(o, path, value)
+}
+
+// unseen reports whether a field may be absent only because the object is a fragment of a pod.
+func (p podFallback) unseen(o change.Object, path []string) bool {
+	if p.s == nil || o.Kind != "Pod" {
+		return false
+	}
+	pod := facts.FindNamed(p.s.Pods, o.Namespace, o.Name)
+	if pod == nil || !fragment.IsPartial(&pod.ObjectMeta) {
+		return false
+	}
+	field := fragment.Settings
+	if slices.Contains(path, "requests") {
+		field = fragment.Requests
+	} else if slices.Contains(path, "limits") {
+		field = fragment.Limits
+	}
+	return slices.ContainsFunc(slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers), func(k corev1.Container) bool {
+		return fragment.Unseen(&pod.ObjectMeta, field(k.Name))
+	})
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
+	"github.com/noderes/kubectl-noderes/pkg/internal/fragment"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -58,7 +59,7 @@ func (c *podView) fitRefused() []report.Finding {
 		f.Summary += " In the node's current state the pod would pass."
 	}
 	f.Reason, f.Key = rejectionIdentity(s)
-	f.Headline = fitHeadline(s.Reason, c.Node.Name)
+	f.Headline = fitHeadline(s.Reason, c.nodeText())
 	if short, ok := ReadShortage(s.Message); ok {
 		f.Arithmetic, f.Headline = short.Arithmetic(), short.Headline()
 		f.Summary = fmt.Sprintf("The kubelet rejected the pod in its fit check, which runs after the resource managers (%s): %s.", s.Reason, short.Why())
@@ -96,7 +97,7 @@ func (c *podView) fitRefused() []report.Finding {
 		f.Reason, f.Key, f.ShortFix = fitsNow, cmp.Or(f.Key, s.Reason), recreateShort
 		f.Figures = append(f.Figures, report.Figure{Name: "note", Text: c.Node.Name + " now has enough free capacity"})
 		if ok {
-			f.Headline = c.Node.Name + " " + then
+			f.Headline = c.nodeText() + " " + then
 			f.Remedies[0].Effect = "The pod now matches the node."
 			f.Figures[len(f.Figures)-1].Text = "the pod now matches the node"
 		}
@@ -184,4 +185,12 @@ const recreateShort = "recreate the pod"
 
 func isCPUOrMemory(name corev1.ResourceName) bool {
 	return name == corev1.ResourceCPU || name == corev1.ResourceMemory
+}
+
+// nodeText names the pod's node in a headline. A fragment may not show it.
+func (c *podView) nodeText() string {
+	if fragment.IsUnknown(c.Node.Name) {
+		return "the node"
+	}
+	return c.Node.Name
 }

@@ -46,7 +46,7 @@ func (c *podView) preemptionFailed() []report.Finding {
 	}
 	f := report.NewFinding(report.FitCheckRefused, report.Proven, c.Subject(""),
 		fmt.Sprintf("The kubelet on %s lacked %s for this critical pod and found no pods that it could preempt.", c.Node.Name, check.Join(lacks)))
-	f.Headline = fmt.Sprintf("%s lacked %s, and no pod could be preempted", c.Node.Name, lacks[0])
+	f.Headline = fmt.Sprintf("%s lacked %s, and no pod could be preempted", c.nodeText(), lacks[0])
 	f.Reason, f.ShortFix = facts.PreemptionFailed, "move pods off the node"
 	f.Figures = figures
 	f.Remedies = []report.Remedy{{Summary: "Move pods off the node, or increase its allocatable resources. The kubelet preempts only lower-priority pods, and only if that frees enough."}, elsewhere(c.Pod)}

@@ -196,6 +196,9 @@ func (c *podView) brokenGuarantees() []report.Finding {
 			f.Figures = append(f.Figures, offenderFigure(o))
 		}
 		f.Remedies = c.guaranteedRemedies(offenders)
+		if first.Limit != nil && !first.Limit.IsZero() {
+			f.ShortFix = "raise requests to the limits"
+		}
 		out = append(out, f)
 	}
 	return out
