@@ -284,7 +284,7 @@ func TestFragmentsInventNothing(t *testing.T) {
 		kill, owned + kill,
 		"Node didn't have enough resource: cpu, requested: 500, used: 1900, capacity: 2000\n",
 		"Warning  NodeAffinity  9s  kubelet  Predicate NodeAffinity failed\n",
-		"Warning  UnexpectedAdmissionError  9s  kubelet  no set of running pods found to reclaim resources: [(res: memory, q: 1048576), ]\n",
+		"Warning  UnexpectedAdmissionError  9s  kubelet  Unexpected error while attempting to recover from admission failure: preemption: error finding a set of pods to preempt: no set of running pods found to reclaim resources: [(res: memory, q: 1048576), ]\n",
 	} {
 		out, errOut, status := runWithInput(t, text, "explain", "pod", "--from=-")
 		if found := regexp.MustCompile(`<none>|<unknown|one pending`).FindString(out); found != "" || status != 0 {

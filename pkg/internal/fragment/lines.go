@@ -37,7 +37,7 @@ func HasLines(text string) bool {
 			return true
 		}
 	}
-	return unwrap.FindNear(killedRow(), data, "OOMKilled") != nil
+	return unwrap.FindNear(killedRow(), data, "OOMKilled ", "OOMKilled\t") != nil
 }
 
 // AddLines adds what single lines say: a row of kubectl get pods with the status OOMKilled, or else a message without its event.

@@ -133,7 +133,7 @@ var nodeReasons = []string{"SystemOOM", "OOMKilling", "EvictionThresholdMet", "D
 
 func kindOfEvents(events []corev1.Event) string {
 	for _, e := range events {
-		ofPodsToo := e.Reason == "NodeNotReady"
+		ofPodsToo := e.Reason == "NodeNotReady" || e.Reason == "NodeShutdown" || endsPod(e)
 		if slices.Contains(nodeReasons, e.Reason) || (strings.HasPrefix(e.Reason, "Node") && !ofPodsToo) {
 			return "Node"
 		}

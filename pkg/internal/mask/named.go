@@ -63,7 +63,8 @@ func valueOf(text string, start, end int, freeText bool) (from, to int) {
 
 	unquoted := opening == "" && closing == ""
 	isAssignment := separator == "=" && name[0] != '-' && !isProse(name)
-	mayHaveSpaces := (separator != " " && beginsLine(before)) || (freeText && isAssignment)
+	isSetting := separator != " " && beginsLine(before)
+	mayHaveSpaces := isSetting || (freeText && isAssignment)
 	if unquoted && mayHaveSpaces {
 		to = from + lineValueLength(text[from:], to-from)
 	}
