@@ -1,7 +1,10 @@
 package main
 
 import (
+	"bytes"
+	"compress/gzip"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -17,6 +20,23 @@ func configuredDeployment(fields string) string {
 	return fmt.Sprintf(`{apiVersion: apps/v1, kind: Deployment, metadata: {name: web}, spec: {selector: {matchLabels: {app: web}}, template: {metadata: {labels: {app: web}},
 		spec: {nodeSelector: {for: NAMESPACE}, volumes: [{name: config, configMap: {name: config}}],
 		containers: [{name: app, image: app.invalid/app, volumeMounts: [{name: config, mountPath: /etc/app}], resources: %s, %s}]}}}}`, usual, fields)
+}
+
+func gunzipped(t *testing.T, path string) string {
+	t.Helper()
+	packed, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r, err := gzip.NewReader(bytes.NewReader(packed))
+	if err != nil {
+		t.Fatal(err)
+	}
+	data, err := io.ReadAll(r)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(data)
 }
 
 // TestSettingOutcome: a setting is changed where the pod has it, its neighbours stay, and no secret beside it is printed or stored.
@@ -35,12 +55,12 @@ func TestSettingOutcome(t *testing.T) {
 			time.Sleep(2 * time.Second) // the controller writes the Deployment's status
 			bundle := filepath.Join(t.TempDir(), "bundle.tar.gz")
 			out, errs, err := h.noderes(t, user.kubeconfig, "explain", "pod", killed.Name, "-n", name, "--sample=0", "-o", "json", "--save-bundle", bundle)
-			if _, missing := os.Stat(bundle); err != nil || missing != nil {
-				t.Fatalf("%v, %v\n%s", err, missing, errs)
+			if err != nil {
+				t.Fatalf("%v\n%s", err, errs)
 			}
-			stored, err := admin.run(t.Context(), "tar -xzOf "+bundle)
-			if err != nil || strings.Contains(string(out)+stored, "hush") {
-				t.Errorf("a secret was kept, or %v", err)
+			stored := gunzipped(t, bundle)
+			if !strings.Contains(stored, "innodb_buffer_pool_size=1G") || strings.Contains(string(out)+string(errs)+stored, "hush") {
+				t.Error("the bundle lacks the setting, or a secret was kept")
 			}
 			fix := mustJSON[struct{ Answer struct{ Fix printedFix } }](t, out).Answer.Fix
 			if !strings.Contains(string(out), c.manual) || fix.Command == "" {
