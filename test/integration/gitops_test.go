@@ -2,7 +2,6 @@ package main
 
 import (
 	"encoding/json"
-	"flag"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -15,22 +14,29 @@ import (
 	"github.com/noderes/kubectl-noderes/test/integration/prerequisite"
 )
 
-var fluxCRD = flag.String("flux-crd", "", "the file with Flux's HelmRelease CRD, in place of one without a schema")
+// upstreamCRD is a file in a Go module, which is downloaded but not compiled.
+type upstreamCRD struct{ module, sum, path string }
 
-// moduleFile is a file of a Go module, which is downloaded but not compiled.
-func moduleFile(t *testing.T, module, sum, file string) string {
+var (
+	applicationCRD = upstreamCRD{"github.com/argoproj/argo-cd/v3@v3.1.0", "h1:2+gPskQKCyPC9DzRSWQ1AvmS3WiIlRR7bKz/FO3DozI=", "manifests/crds/application-crd.yaml"}
+	helmReleaseCRD = upstreamCRD{"github.com/fluxcd/helm-controller@v1.4.0", "h1:rkm8rmB6Na7eNc4pJOnvtXEaJ19iKluRtayHKjBxcUM=", "config/crd/bases/helm.toolkit.fluxcd.io_helmreleases.yaml"}
+	prometheusCRD  = upstreamCRD{"github.com/prometheus-operator/prometheus-operator@v0.85.0", "h1:M5xLCLEoaW2IJfnuCwFzzpL+jSVQu3KGT84Pye+fW8s=",
+		"example/prometheus-operator-crd/monitoring.coreos.com_prometheuses.yaml"}
+)
+
+func (c upstreamCRD) file(t *testing.T) string {
 	t.Helper()
-	cmd := exec.CommandContext(t.Context(), "go", "mod", "download", "-json", module)
+	cmd := exec.CommandContext(t.Context(), "go", "mod", "download", "-json", c.module)
 	cmd.Dir = t.TempDir()
 	out, err := cmd.Output()
 	if err != nil {
-		prerequisite.Missing(t, module+" cannot be downloaded: "+string(out))
+		prerequisite.Missing(t, "%s cannot be downloaded: %s", c.module, out)
 	}
 	downloaded := mustJSON[struct{ Dir, Sum string }](t, out)
-	if downloaded.Sum != sum {
-		t.Fatalf("%s has the checksum %s", module, downloaded.Sum)
+	if downloaded.Sum != c.sum {
+		t.Fatalf("%s has the checksum %s", c.module, downloaded.Sum)
 	}
-	return filepath.Join(downloaded.Dir, file)
+	return filepath.Join(downloaded.Dir, c.path)
 }
 
 func (l terminal) installCRD(t *testing.T, file string) {
@@ -43,27 +49,20 @@ func (l terminal) installCRD(t *testing.T, file string) {
 func TestInlineValues(t *testing.T) {
 	h := startHungry(t)
 	const inline = `{nodeSelector: {for: NAMESPACE}, api: {password: ` + plantedSecret + `, resources: {requests: {cpu: 100m, memory: 128Mi}, limits: {memory: 256Mi}}}}`
-	for namespace, c := range map[string]struct{ object, resource, marker, field string }{
-		"argocd": {resource: "applications.argoproj.io", field: "spec.source.helm.valuesObject", marker: "annotate deploy --all argocd.argoproj.io/tracking-id=store:apps/Deployment:argocd/store",
+	for namespace, c := range map[string]struct {
+		crd                             upstreamCRD
+		object, resource, marker, field string
+	}{
+		"argocd": {crd: applicationCRD, resource: "applications.argoproj.io", field: "spec.source.helm.valuesObject", marker: "annotate deploy --all argocd.argoproj.io/tracking-id=store:apps/Deployment:argocd/store",
 			object: `{apiVersion: argoproj.io/v1alpha1, kind: Application, metadata: {name: store}, spec: {project: default, destination: {name: in-cluster},
  source: {repoURL: "https://charts.invalid", chart: store, targetRevision: 1.4.2, helm: {valuesObject: ` + inline + `}}}}`},
-		"flux": {resource: "helmreleases.helm.toolkit.fluxcd.io", field: "spec.values", marker: "label deploy --all helm.toolkit.fluxcd.io/name=store helm.toolkit.fluxcd.io/namespace=flux",
+		"flux": {crd: helmReleaseCRD, resource: "helmreleases.helm.toolkit.fluxcd.io", field: "spec.values", marker: "label deploy --all helm.toolkit.fluxcd.io/name=store helm.toolkit.fluxcd.io/namespace=flux",
 			object: `{apiVersion: helm.toolkit.fluxcd.io/v2, kind: HelmRelease, metadata: {name: store}, spec: {interval: 5m,
  chart: {spec: {chart: store, sourceRef: {kind: HelmRepository, name: charts}}}, values: ` + inline + `}}`},
 	} {
 		t.Run(namespace, func(t *testing.T) {
 			l, kubectl := h.withHelm(t, namespace), "kubectl -n "+namespace+" "
-			switch {
-			case namespace == "argocd":
-				l.installCRD(t, moduleFile(t, "github.com/argoproj/argo-cd/v3@v3.1.0", "h1:2+gPskQKCyPC9DzRSWQ1AvmS3WiIlRR7bKz/FO3DozI=", "manifests/crds/application-crd.yaml"))
-			case *fluxCRD != "":
-				l.installCRD(t, *fluxCRD)
-			default:
-				l.write(t, "crd.yaml", `---
-{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: {name: `+c.resource+`}, spec: {group: helm.toolkit.fluxcd.io, scope: Namespaced,
- names: {kind: HelmRelease, plural: helmreleases}, versions: [{name: v2, served: true, storage: true, schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}]}}`)
-				l.installCRD(t, "crd.yaml")
-			}
+			l.installCRD(t, c.crd.file(t))
 			l.write(t, "object.yaml", "---\n"+strings.ReplaceAll(c.object, "NAMESPACE", namespace))
 			l.must(t, kubectl+"apply -f object.yaml")
 			sync := func() {
@@ -107,8 +106,7 @@ func TestInlineValues(t *testing.T) {
 func TestOperatorPatch(t *testing.T) {
 	h := startHungry(t)
 	l, kubectl := h.withHelm(t, "monitoring"), "kubectl -n monitoring "
-	l.installCRD(t, moduleFile(t, "github.com/prometheus-operator/prometheus-operator@v0.85.0", "h1:M5xLCLEoaW2IJfnuCwFzzpL+jSVQu3KGT84Pye+fW8s=",
-		"example/prometheus-operator-crd/monitoring.coreos.com_prometheuses.yaml"))
+	l.installCRD(t, prometheusCRD.file(t))
 	const block = `{requests: {cpu: 100m}, limits: {memory: 256Mi}}`
 	l.write(t, "object.yaml", "---\n{apiVersion: monitoring.coreos.com/v1, kind: Prometheus, metadata: {name: main}, spec: {externalLabels: {token: "+plantedSecret+"}, resources: "+block+"}}")
 	l.must(t, kubectl+"apply -f object.yaml")
