@@ -163,7 +163,15 @@ type affinity struct {
 // plausible is true for a path that names the target, or that names no component at all.
 func (a affinity) plausible() bool { return a.score > 0 || !a.foreign }
 
+// holdsAnchors is true below a key such as x-defaults or _shared, which by convention no template reads.
+func (p Path) holdsAnchors() bool {
+	return strings.HasPrefix(p[0], "x-") || strings.HasPrefix(p[0], "_")
+}
+
 func (id identity) affinity(e Entry) affinity {
+	if e.Path.holdsAnchors() {
+		return affinity{score: otherComponent, foreign: true}
+	}
 	var a affinity
 	counted := map[string]bool{}
 	for i, segment := range e.componentPath() {
@@ -236,10 +244,11 @@ func (id identity) isCalled(name Fingerprint) bool {
 	return false
 }
 
-// isComponent reports whether the target has a name beyond those of its release and chart.
+// isComponent reports whether the target has a name beyond those of its release, its chart and a chart's principal workload.
 func (id identity) isComponent() bool {
+	general := slices.Concat(roles, structural, []string{"web"}, wordsOf(id.Release), wordsOf(id.chart))
 	for word, score := range id.words {
-		if score == namesComponent && !slices.Contains(slices.Concat(roles, structural, wordsOf(id.Release)), word) {
+		if score == namesComponent && !slices.Contains(general, word) {
 			return true
 		}
 	}

@@ -26,6 +26,8 @@ type Kind string
 
 // The kinds of entries. Those after Settings are named after the field of the object that they set.
 const (
+	// Subchart is a mapping with a key "global", which Helm adds to the values of every subchart.
+	Subchart       Kind = "subchart"
 	Resources      Kind = "resources"
 	Settings       Kind = "settings"
 	PodAnnotations Kind = "podAnnotations"
@@ -102,6 +104,7 @@ const maxEntries = 10_000
 // Reduce returns the outline of a tree.
 func Reduce(tree Tree) (Outline, error) {
 	var r reducer
+	r.globals, _ = tree[globalKey].(Tree)
 	r.mapping(nil, tree, Entry{})
 	if len(r.entries) > maxEntries {
 		return nil, fmt.Errorf("more than %d keys with resources or settings", maxEntries)
@@ -109,10 +112,21 @@ func Reduce(tree Tree) (Outline, error) {
 	return r.entries, nil
 }
 
-type reducer struct{ entries Outline }
+const globalKey = "global"
+
+type reducer struct {
+	entries Outline
+	// globals are those of the root, which overwrite their copies in each subchart.
+	globals Tree
+}
+
+func (r *reducer) isCopyOfGlobal(p Path, key string) bool {
+	_, atRoot := r.globals[key]
+	return atRoot && len(p) > 1 && p[len(p)-1] == globalKey
+}
 
 // plainKey excludes keys that are data, such as addresses and hashes, and any that would need quoting.
-var plainKey = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_./-]{0,62}$`)
+var plainKey = regexp.MustCompile(`^[0-9]?[A-Za-z_][A-Za-z0-9_./-]{0,62}$`)
 
 func mayKeepKey(key string) bool { return plainKey.MatchString(key) && mask.Text(key) == key }
 
@@ -126,8 +140,11 @@ func (r *reducer) mapping(p Path, tree Tree, outer Entry) {
 		r.addSettings(component, p.Child("value"), name, tree["value"])
 		return
 	}
+	if _, hasGlobal := tree[globalKey].(Tree); hasGlobal && len(p) > 0 {
+		r.entries = append(r.entries, Entry{Path: p, Kind: Subchart})
+	}
 	for _, key := range slices.Sorted(maps.Keys(tree)) {
-		if !mayKeepKey(key) || len(r.entries) > maxEntries {
+		if !mayKeepKey(key) || r.isCopyOfGlobal(p, key) || len(r.entries) > maxEntries {
 			continue
 		}
 		e := component

@@ -35,17 +35,32 @@ type candidate struct {
 	affinity
 	// evidence is how strongly the value alone points to the entry.
 	evidence float64
+	// unnamed is set for a default, and for a key at the root if the target is a component with a name of its own.
+	unnamed bool
+}
+
+// isOwnBlockOfComponent is true for a nested block with the target's amounts, whose component may be the target under another name.
+func (c candidate) isOwnBlockOfComponent() bool {
+	mayBeTarget := len(c.Path) > 1 && !c.otherImage
+	return mayBeTarget && c.evidence == equalAmounts && !c.isEmpty()
 }
 
 func (c candidate) total() float64 { return c.evidence + c.score }
 
 // rivals reports whether the best candidate may only be a namesake: it is in another workload, or is a part of c with another image.
+// If nothing but its amounts supports the best, it may also be a YAML anchor that c repeats.
 func (c candidate) rivals(best candidate) bool {
 	if c.evidence < best.evidence {
 		return false
 	}
+	if best.unnamed && c.isOwnBlockOfComponent() {
+		return true
+	}
+	if best.inOther && c.inOwn {
+		return true
+	}
 	contains := len(c.Path) > 1 && best.Path.hasPrefix(c.Path[:len(c.Path)-1])
-	return (best.inOther && c.inOwn) || (contains && best.otherImage && !c.otherImage)
+	return contains && best.otherImage && !c.otherImage
 }
 
 // Evidence of a block's amounts.
@@ -73,24 +88,58 @@ func choose(candidates []candidate) Match {
 			m.Entries = append(m.Entries, c.Entry)
 		}
 	}
-	m.Sure = len(m.Entries) == 1 && best.plausible()
+	// A single round limit at the root is too common to tie it to a component.
+	isCoincidence := best.unnamed && best.evidence == someAmounts
+	m.Sure = len(m.Entries) == 1 && best.plausible() && !isCoincidence
 	return m
+}
+
+// visibleTo leaves out what the target's templates cannot read: a subchart sees only its own values and the globals.
+func (o Outline) visibleTo(t Target) Outline {
+	chart, _ := Chart(t.Labels)
+	var own []Path
+	for _, e := range o {
+		if e.Kind == Subchart && e.Path[len(e.Path)-1] == chart {
+			own = append(own, e.Path)
+		}
+	}
+	if len(own) != 1 {
+		return o
+	}
+	return slices.DeleteFunc(slices.Clone(o), func(e Entry) bool { return !e.Path.hasPrefix(own[0]) && e.Path[0] != globalKey })
+}
+
+// hasWorkloadNamedAsChart is the sign of a subchart in a user's own file, which lacks the globals that Helm adds.
+func (o Outline) hasWorkloadNamedAsChart(t Target) bool {
+	chart, _ := Chart(t.Labels)
+	return slices.ContainsFunc(o, func(e Entry) bool {
+		describesWorkload := e.Kind == Resources || e.Kind == Replicas
+		return describesWorkload && len(e.Path) == 2 && e.Path[0] == chart
+	})
 }
 
 // Resources finds the block that a container's requests and limits come from.
 func (o Outline) Resources(t Target) Match {
-	m := o.bestBlock(t)
+	visible := o.visibleTo(t)
+	m := visible.bestBlock(t)
 	if !m.Sure {
 		return m
 	}
 	block, own := m.Entries[0], t.container()
+	// A parent chart can have the name of its subchart, so a block of the parent that fits better stays possible.
+	if overall := o.bestBlock(t); overall.Sure && !visible.Has(overall.Entries[0].Path) {
+		return Match{Entries: []Entry{block, overall.Entries[0]}}
+	}
+	if len(block.Path) == 1 && o.hasWorkloadNamedAsChart(t) { // the key may be the parent's
+		return Match{Entries: m.Entries}
+	}
 	m.ChartWide = block.isFallback()
 	for _, k := range t.Containers {
 		other := t
 		if other.Container = k.Name; k.Name == own.Name {
 			continue
 		}
-		if theirs := o.bestBlock(other); !theirs.Sure || !slices.Equal(theirs.Entries[0].Path, block.Path) {
+		if theirs := visible.bestBlock(other); !theirs.Sure || !slices.Equal(theirs.Entries[0].Path, block.Path) {
 			continue
 		}
 		switch {
@@ -117,12 +166,14 @@ func outranks(t, other Target, block Entry) bool {
 func (o Outline) bestBlock(t Target) Match {
 	id, has := identify(t), t.container().Resources
 	inherits := slices.ContainsFunc(o, func(e Entry) bool { return e.isFallback() && !e.isEmpty() && equal(e.Block(), has) })
+	isComponent := !t.InOwner && id.isComponent()
 	var likely, unexplained []candidate
 	for _, e := range o {
 		if e.Kind != Resources {
 			continue
 		}
 		c := candidate{Entry: e, affinity: id.affinity(e)}
+		c.unnamed = e.isFallback() || (isComponent && c.score <= 0)
 		evidence, explains := e.explains(has)
 		if t.InOwner && evidence == equalAmounts {
 			c.foreign = false
@@ -227,6 +278,7 @@ func (o Outline) Field(t Target, kind Kind, value string) Match {
 }
 
 func (o Outline) find(t Target, hasValue func(Entry) bool) Match {
+	o = o.visibleTo(t)
 	id := identify(t)
 	var candidates []candidate
 	for _, e := range o {

@@ -26,8 +26,13 @@ const maxDepth = 64
 // Tree is a decoded mapping. Its values are Trees, []any and scalars.
 type Tree = map[string]any
 
-// helmHeading is the first line of helm get values without -o yaml.
-var helmHeading = regexp.MustCompile(`(?m)^(?:COMPUTED|USER-SUPPLIED) VALUES:[ \t]*\r?$`)
+var (
+	// helmHeading is the first line of helm get values without -o yaml, or a warning from its standard error.
+	helmHeading = regexp.MustCompile(`(?m)^(?:(?:COMPUTED|USER-SUPPLIED) VALUES:[ \t]*\r?|WARNING: .*)$`)
+	helmError   = regexp.MustCompile(`\A\s*Error: `)
+	// templateAction is one that starts a line or a value, which is not YAML.
+	templateAction = regexp.MustCompile(`(?m)(?:^|: )[ \t]*\{\{`)
+)
 
 // Parse reads values in YAML or JSON, also as helm get values prints them. Its errors quote nothing of the text.
 func Parse(data []byte) (Tree, error) {
@@ -39,13 +44,18 @@ func Parse(data []byte) (Tree, error) {
 }
 
 func parseDocuments(text []byte) (Tree, error) {
-	decoder := yaml.NewDecoder(bytes.NewReader(helmHeading.ReplaceAll(text, nil)))
+	if text = helmHeading.ReplaceAll(text, nil); helmError.Match(text) {
+		return nil, errors.New("an error message of Helm, not a chart's values")
+	}
+	decoder := yaml.NewDecoder(bytes.NewReader(text))
 	merged := Tree{}
 	for {
 		var document any
 		switch err := decoder.Decode(&document); {
 		case errors.Is(err, io.EOF):
 			return merged, nil
+		case err != nil && templateAction.Match(text):
+			return nil, fmt.Errorf("%w: if it is a template, use the output of helm get values --all", syntaxError(err))
 		case err != nil:
 			return nil, syntaxError(err)
 		case document == nil:
@@ -61,8 +71,8 @@ func parseDocuments(text []byte) (Tree, error) {
 			return nil, unwrap.Unrelated(errors.New("not a mapping of keys to values"))
 		case isObject(tree):
 			return nil, errors.New("a Kubernetes object, not a chart's values: use --from for objects")
-		case len(tree) == 1 && tree["Error"] != nil:
-			return nil, errors.New("an error message of Helm, not a chart's values")
+		case isHelmfile(tree):
+			return nil, errors.New("a helmfile, not a chart's values: use the output of helm get values --all")
 		}
 		mergeInto(merged, tree)
 	}
@@ -70,7 +80,12 @@ func parseDocuments(text []byte) (Tree, error) {
 
 func isObject(tree Tree) bool {
 	hasType := tree["apiVersion"] != nil && tree["kind"] != nil
-	return hasType && (tree["metadata"] != nil || tree["items"] != nil)
+	return hasType && (at(tree, "metadata", "name") != nil || tree["items"] != nil)
+}
+
+func isHelmfile(tree Tree) bool {
+	releases, _ := tree["releases"].([]any)
+	return len(releases) > 0 && textAt(releases[0], "chart") != ""
 }
 
 var errorLine = regexp.MustCompile(`^yaml: line ([0-9]+):`)

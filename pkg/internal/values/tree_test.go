@@ -59,17 +59,36 @@ func TestParseUnwraps(t *testing.T) {
 	})
 }
 
+func TestParseForms(t *testing.T) {
+	const block = "resources: " + large + "\n"
+	want := outlineOf(t, block)
+	for _, text := range []string{
+		"WARNING: Kubernetes configuration file is group-readable. Location: /a\nCOMPUTED VALUES:\n" + block,
+		"\ufeffUSER-SUPPLIED VALUES:\r\n" + block,
+		"---\n# empty\n---\nresources: {limits: {cpu: 1}}\n---\n" + block + "---\nresources: {limits: {cpu: null}}\n",
+		"{\n\t\"resources\": {\"limits\": {\"memory\": \"1Gi\"}}\n}",
+		"apiVersion: apps/v1\nkind: Deployment\nmetadata: {labels: {}}\n" + block,
+	} {
+		if got := outlineOf(t, text); !reflect.DeepEqual(got, want) {
+			t.Errorf("%q: got %v", text, got)
+		}
+	}
+}
+
 func TestParseErrors(t *testing.T) {
 	bomb := "a: &a [x, x, x, x, x, x, x, x, x]\n"
 	for c := 'b'; c < 'm'; c++ {
 		bomb += string(c) + ": &" + string(c) + " [" + strings.Repeat("*"+string(c-1)+", ", 9) + "]\n"
 	}
 	for text, want := range map[string]string{
-		"a: 1\nb: [hunter2\n": "invalid YAML in line",
-		"a: *hunter2\n":       "invalid YAML",
-		"a: !!int hunter2\n":  "invalid YAML",
-		"- hunter2\n":         "not a mapping",
-		bomb:                  "invalid YAML",
+		"a: 1\nb: [hunter2\n":                   "invalid YAML in line",
+		"a: *hunter2\n":                         "invalid YAML",
+		"a: !!int hunter2\n":                    "invalid YAML",
+		"Error: release: hunter2 not found\n":   "an error message of Helm",
+		"a: {{ .Values.hunter2 }}\n":            "if it is a template",
+		"releases: [{name: a, chart: hunter2}]": "a helmfile",
+		"- hunter2\n":                           "not a mapping",
+		bomb:                                    "invalid YAML",
 		"apiVersion: v1\nkind: Secret\nmetadata: {name: hunter2}":    "a Kubernetes object",
 		strings.Repeat("{a: ", 100) + "1" + strings.Repeat("}", 100): "levels deep",
 		strings.Repeat("#", MaxBytes+1):                              "larger than 4 MiB",

@@ -52,7 +52,8 @@ type routing struct {
 // It returns the values of each release, and sets those of the remedy if there is one.
 func (r *Router) Route(subject report.Subject, remedy report.Remedy) (report.Remedy, []report.Values) {
 	inSource := slices.ContainsFunc(remedy.Steps, func(s change.Step) bool { return s.InSource })
-	if r.snap == nil || remedy.Routed || (!inSource && len(remedy.Settings) == 0) {
+	hasSource := inSource || len(remedy.Settings) > 0
+	if r.snap == nil || remedy.Routed || !hasSource {
 		return remedy, nil
 	}
 	remedy.Settings, remedy.Routed = slices.Clone(remedy.Settings), true
