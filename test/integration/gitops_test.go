@@ -95,6 +95,7 @@ func TestInlineValues(t *testing.T) {
 
 			merge(fix.Values.YAML)
 			wantOnlyRaised(t, "store-api", before, h.containers(t, namespace))
+			l.wantNoFailure(t, fix)
 			if merge(fix.Values.Undo); !equality.Semantic.DeepEqual(h.containers(t, namespace), before) {
 				t.Errorf("after the undo: %v", h.containers(t, namespace))
 			}
@@ -127,6 +128,10 @@ func TestOperatorPatch(t *testing.T) {
 	if memory, cpu := get(".spec.resources.limits.memory"), get(".spec.resources.requests.cpu"); memory != "1Gi" || cpu != "100m" {
 		t.Errorf("after the fix: %s", get(".spec.resources"))
 	}
+	// As the operator does, and then the fix's manual step.
+	l.must(t, kubectl+`patch sts web --type=json -p '[{"op":"replace","path":"/spec/template/spec/containers/0/resources","value":`+get(".spec.resources")+`}]'`)
+	l.must(t, kubectl+"delete pod --all --wait=false")
+	l.wantNoFailure(t, fix)
 	if l.must(t, fix.Undo.Command); get(".spec.resources") != before {
 		t.Errorf("after the undo: %s, want %s", get(".spec.resources"), before)
 	}
@@ -146,14 +151,19 @@ func TestKustomizePatch(t *testing.T) {
 			l.write(t, "kustomization.yaml", c.overlay+"resources: [web.yaml]")
 			l.must(t, apply)
 			explain := "kubectl noderes explain pod " + h.killedPod(t, namespace, "web") + " -n " + namespace + " --access=api"
-			before := h.containers(t, namespace)
-			if fix := l.fixOf(t, explain); fix.Command != "" || !strings.Contains(fix.Steps[0].Manual, "Kustomize") {
+			before, fix := h.containers(t, namespace), l.fixOf(t, explain)
+			if fix.Command != "" || !strings.Contains(fix.Steps[0].Manual, "Kustomize") {
 				t.Errorf("%+v", fix)
 			}
 			l.withoutSecret(t, explain+" -o patch >fix.yaml")
 			l.write(t, "kustomization.yaml", c.overlay+"resources: [web.yaml]\npatches: ["+c.patch+"]")
 			l.must(t, apply)
 			wantOnlyRaised(t, "web", before, h.containers(t, namespace))
+			l.wantNoFailure(t, fix)
+			l.write(t, "kustomization.yaml", c.overlay+"resources: [web.yaml]")
+			if l.must(t, apply); !equality.Semantic.DeepEqual(h.containers(t, namespace), before) {
+				t.Errorf("without the patch: %v", h.containers(t, namespace))
+			}
 		})
 	}
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"flag"
 	"os"
 	"os/exec"
@@ -122,18 +123,44 @@ func wantOnlyRaised(t *testing.T, name string, before, after map[string]corev1.C
 	}
 }
 
+// wantNoFailure runs the printed verify. No kubelet reports usage here, so a watch without a restart is the best answer.
+func (l terminal) wantNoFailure(t *testing.T, fix managedFix) {
+	t.Helper()
+	out, _ := l.run(t.Context(), fix.Verify+" --for=2s --access=api -o json 2>stderr")
+	if a := mustJSON[verified](t, []byte(out)).Answer; a.State != "too-early" || a.Reason != "TooShort" {
+		t.Errorf("verify answers %s, %s", a.State, a.Reason)
+	}
+}
+
+// asSubchart makes CHART an umbrella chart, with the test's chart under the alias backend. Its own key has the same amounts.
+func (l terminal) asSubchart(t *testing.T) {
+	t.Helper()
+	chart := filepath.Join(l.dir, "CHART")
+	if err := errors.Join(os.RemoveAll(chart), os.CopyFS(filepath.Join(chart, "charts", "store"), os.DirFS("testdata/chart"))); err != nil {
+		t.Fatal(err)
+	}
+	l.write(t, "CHART/Chart.yaml", "apiVersion: v2\nname: platform\nversion: 0.3.0\ndependencies: [{name: store, version: 1.4.2, alias: backend}]")
+	l.write(t, "CHART/values.yaml", "api: {resources: {requests: {cpu: 100m, memory: 128Mi}, limits: {memory: 256Mi}}}")
+}
+
 // TestHelm runs the printed commands as they are: the pipeline, helm upgrade, verify, and the upgrade with the undo.
 func TestHelm(t *testing.T) {
 	h := startHungry(t)
 	for namespace, c := range map[string]struct{ app, javaOpts, keys string }{
-		"shop":   {app: "api", keys: "api.resources"},
-		"root":   {app: "web", keys: "resources"},
-		"preset": {app: "cache", keys: "cache.resources"},
-		"heap":   {app: "api", javaOpts: "-XX:+UseSerialGC -Xmx256m -XX:+ExitOnOutOfMemoryError", keys: "api.resources"},
+		"umbrella": {app: "api", keys: "backend.api.resources"},
+		"shop":     {app: "api", keys: "api.resources"},
+		"root":     {app: "web", keys: "resources"},
+		"preset":   {app: "cache", keys: "cache.resources"},
+		"heap":     {app: "api", javaOpts: "-XX:+UseSerialGC -Xmx256m -XX:+ExitOnOutOfMemoryError", keys: "api.resources"},
 	} {
 		t.Run(namespace, func(t *testing.T) {
 			l := h.withHelm(t, namespace)
-			l.write(t, "mine.yaml", "nodeSelector: {for: "+namespace+"}\napi: {password: "+plantedSecret+", javaOpts: '"+c.javaOpts+"'}")
+			mine, version := "{nodeSelector: {for: "+namespace+"}, api: {password: "+plantedSecret+", javaOpts: '"+c.javaOpts+"'}}", "1.4.2"
+			if namespace == "umbrella" {
+				l.asSubchart(t)
+				mine, version = "backend: "+mine, "INSTALLED"
+			}
+			l.write(t, "mine.yaml", "---\n"+mine)
 			l.must(t, "helm install store CHART -f mine.yaml -n "+namespace)
 			deployment, pod := "store-"+c.app, h.killedPod(t, namespace, c.app)
 			before := h.containers(t, namespace)
@@ -146,6 +173,9 @@ func TestHelm(t *testing.T) {
 			fix := l.fixOf(t, pipeline+" --save-bundle bundle.tar.gz")
 			if strings.Join(fix.Values.Keys, " ") != c.keys || fix.Values.Release != "store" {
 				t.Fatalf("%+v, want the keys %s", fix.Values, c.keys)
+			}
+			if !strings.Contains(fix.lastCommand(), "--version "+version) { // Helm ignores it for a local chart
+				t.Errorf("%s, want the version %s", fix.lastCommand(), version)
 			}
 			if saved := l.fixOf(t, "kubectl noderes explain pod "+pod+" --from bundle.tar.gz"); saved.Values.YAML != fix.Values.YAML {
 				t.Errorf("the bundle gives\n%s\nwant\n%s", saved.Values.YAML, fix.Values.YAML)
@@ -162,11 +192,7 @@ func TestHelm(t *testing.T) {
 			if after := h.containers(t, namespace)[deployment]; !slices.Equal(after.Env, before[deployment].Env) {
 				t.Errorf("the variables changed to %v", after.Env)
 			}
-			// No kubelet reports usage here, so a watch without a restart is the best answer.
-			out, _ := l.run(t.Context(), fix.Verify+" --for=2s --access=api -o json 2>stderr")
-			if a := mustJSON[verified](t, []byte(out)).Answer; a.State != "too-early" || a.Reason != "TooShort" {
-				t.Errorf("verify answers %s, %s", a.State, a.Reason)
-			}
+			l.wantNoFailure(t, fix)
 
 			l.write(t, "fix.yaml", fix.Values.Undo)
 			undo := fix.lastCommand()
