@@ -250,7 +250,9 @@ record-demo:
 record-helm:
 	dir=$$(mktemp -d) && trap 'rm -r "$$dir"' EXIT && mkdir "$$dir/bundle" && \
 		(cd test/integration && $(GO) test -count=1 -run TestHelm/shop . -helm-recording "$$dir/helm.tar.gz") && \
-		tar -xzf "$$dir/helm.tar.gz" -C "$$dir/bundle" && $(GO) run ./pkg/demo/internal/trim -whole -o pkg/demo/helm.packed "$$dir/bundle"
+		tar -xzf "$$dir/helm.tar.gz" -C "$$dir/bundle" && \
+		jq -c 'del(.context)' "$$dir/bundle/bundle.json" >"$$dir/manifest" && mv "$$dir/manifest" "$$dir/bundle/bundle.json" && \
+		$(GO) run ./pkg/demo/internal/trim -whole -o pkg/demo/helm.packed "$$dir/bundle"
 
 ## dist: archives with license notices, SBOMs, checksums and the krew manifest; ONLY=linux/amd64,... limits the platforms
 dist:

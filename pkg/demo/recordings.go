@@ -24,7 +24,6 @@ var namespaces = []Recording{
 	{
 		Name:        "helm",
 		About:       "a Helm release with its values, on a real control plane; the kill is simulated",
-		Node:        "shop",
 		Deployments: []Deployment{{"shop", "store-api", "OOMKilled; the fix is a key of the values"}},
 	},
 }
