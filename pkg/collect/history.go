@@ -44,7 +44,7 @@ type History struct {
 	Server *history.Server
 	// Match are further matchers of series, such as cluster="prod".
 	Match []string
-	// NodePools is true if the question is about Karpenter's metrics, so that Used and Lost are called for them.
+	// NodePools is true if the question is about an autoscaler's metrics, so that Used and Lost are called for them.
 	NodePools bool
 	// Peaks asks for the peak usage of all Deployments and StatefulSets too, by which a plan lowers requests.
 	Peaks bool

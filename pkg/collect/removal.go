@@ -120,8 +120,13 @@ func (c *collector) removal(ctx context.Context, want Request) {
 			c.driftedImages(ctx)
 		})
 	}
-	if served && want.History != nil && want.History.Since > 0 {
-		part.Go(func() { c.karpenterHistory(ctx, want) })
+	if h := want.History; h != nil && h.Since > 0 {
+		if served {
+			part.Go(func() { c.controllerHistory(ctx, want, ofKarpenter, h.NodePools) })
+		}
+		if autoscaled {
+			part.Go(func() { c.controllerHistory(ctx, want, ofAutoscaler, h.NodePools && !served) })
+		}
 	}
 	// Both only add detail, so that a failure leaves no gap.
 	if served && len(want.Nodes) > 0 { // an earlier debug pod may have restarted consolidateAfter

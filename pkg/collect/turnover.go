@@ -106,17 +106,29 @@ func (c *collector) driftedImages(ctx context.Context) {
 	}
 }
 
-// karpenterHistory reads Karpenter's counters for --since.
-func (c *collector) karpenterHistory(ctx context.Context, want Request) {
+// controllerMetrics describes the history of one autoscaler.
+type controllerMetrics struct {
+	indexFile string
+	window    func(time.Time, time.Duration) prometheus.Window
+	read      func(context.Context, history.Server, prometheus.Window, []string) (map[string][]byte, error)
+}
+
+var (
+	ofKarpenter  = controllerMetrics{prometheus.KarpenterIndexFile, prometheus.NewWindow, history.ReadKarpenter}
+	ofAutoscaler = controllerMetrics{prometheus.AutoscalerIndexFile, prometheus.AutoscalerWindow, history.ReadAutoscaler}
+)
+
+// controllerHistory reads an autoscaler's metrics for --since. With announce, the user is told the server or why none answered.
+func (c *collector) controllerHistory(ctx context.Context, want Request, of controllerMetrics, announce bool) {
 	h := want.History
 	if end, ok := ctx.Deadline(); ok {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, time.Duration(float64(time.Until(end))*historyShare))
 		defer cancel()
 	}
-	window := prometheus.NewWindow(cmp.Or(h.Until, c.client.serverTime(), want.Now), h.Since)
+	window := of.window(cmp.Or(h.Until, c.client.serverTime(), want.Now), h.Since)
 	files, server, err := askServers(ctx, c.client, h.Server, c.nodes.access != AccessAPI, func(server history.Server) (map[string][]byte, error) {
-		return history.ReadKarpenter(ctx, server, window, h.Match)
+		return of.read(ctx, server, window, h.Match)
 	})
 	for name, data := range files {
 		err = errors.Join(err, c.builder.Add(name, data))
@@ -124,11 +136,11 @@ func (c *collector) karpenterHistory(ctx context.Context, want Request) {
 	switch {
 	case err != nil:
 		reason, detail := reasonOf(err, "")
-		c.builder.Gap(snapshot.Gap{Path: prometheus.KarpenterIndexFile, Reason: reason, Detail: detail})
-		if h.NodePools {
+		c.builder.Gap(snapshot.Gap{Path: of.indexFile, Reason: reason, Detail: detail})
+		if announce {
 			h.lost("History is unavailable: " + cmp.Or(detail, string(reason)))
 		}
-	case h.NodePools && h.Used != nil:
+	case announce && h.Used != nil:
 		h.Used(server)
 	}
 }

@@ -107,6 +107,10 @@ func (r *Removal) poolQuestion(s *snapshot.Snapshot, kind report.Kind, name stri
 	if byKarpenter {
 		title = "NodePool " + name
 	}
+	uncounted := ""
+	if kind == report.NodePoolReport && !byKarpenter {
+		uncounted = scaledown.UncountedTurnover(r.Cluster, name)
+	}
 	q := check.Question{
 		Run:     func() []report.Finding { return pool.Findings },
 		Combine: []func([]report.Finding) []report.Finding{turnover.Combine(r.Cluster, name), entitleRemoval(byKarpenter)},
@@ -153,6 +157,9 @@ func (r *Removal) poolQuestion(s *snapshot.Snapshot, kind report.Kind, name stri
 				if scaledown.NeededNodes(pool.Summary) > 0 && len(d.Figures) < report.MaxFigures && !d.Code.Has(report.Churn) {
 					d.Figures = append(d.Figures, plan.IdleFigures(r.Cluster, name)...)
 				}
+			}
+			if uncounted != "" {
+				d.Figures = append(report.Figures(d.Figures).Top(report.MaxFigures-1), report.Figure{Name: "note", Text: uncounted})
 			}
 			if byKarpenter && d.Code.Has(report.PoolWide) {
 				d.Status = eventStatus(s, r.At, "NodePool", name, findings)

@@ -85,8 +85,18 @@ func poolSizeText(pool *report.PoolSummary) string {
 		return text
 	case size(*pool.Settled) == size(pool.Now):
 		return text + "; no removal expected now"
+	case !isSmaller(*pool.Settled, pool.Now):
+		return text + "; expected to settle at " + size(*pool.Settled)
 	}
 	return text + "; expected to scale down to " + size(*pool.Settled)
+}
+
+// isSmaller is false for a pool that launches nodes for pending pods.
+func isSmaller(after, now report.PlanSize) bool {
+	if priced := after.HourlyCost != nil && now.HourlyCost != nil; priced && after.Nodes == now.Nodes {
+		return *after.HourlyCost < *now.HourlyCost
+	}
+	return after.Nodes <= now.Nodes
 }
 
 // turnoverNote is empty if turnover is high, because a finding then has the counts.
@@ -100,6 +110,9 @@ func turnoverNote(t *report.Turnover) string {
 	uncounted := ""
 	if t.Nodes[turnover.Empty] > 0 {
 		uncounted = " Empty nodes count only if the last hour's events show launches after them."
+	}
+	if t.Nodes[turnover.ScaleDown] > 0 {
+		uncounted = " A removal counts only if a scale-up follows within " + scaledown.Span(turnover.Soon) + "."
 	}
 	return fmt.Sprintf("Disrupted in %s: %s. Turnover is not high.%s", scaledown.Span(t.Until.Sub(t.From.Time)), cmp.Or(scaledown.Disruptions(t.Nodes), "no nodes"), uncounted)
 }

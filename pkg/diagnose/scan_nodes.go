@@ -154,7 +154,6 @@ func (c *scanner) pools() (names []string) {
 			continue
 		}
 		if len(r.Findings) > 0 {
-			warnOfWaste(&r)
 			check.Mark(r.Findings, r.LeadIndex()) // the pool's screen lists its causes in a table, but here each needs a row
 		}
 		c.judged = append(c.judged, scan.Judged{Report: r, Pool: name})
@@ -169,15 +168,4 @@ func (c *scanner) lacksPodsOf(node string) bool {
 		return err != nil
 	}
 	return !slices.ContainsFunc(pods, func(p corev1.Pod) bool { return p.Spec.NodeName == node })
-}
-
-// warnOfWaste gives a pool a row if the first step of its plan frees a quarter of its nodes, although none of its findings is a fault.
-func warnOfWaste(r *report.Report) {
-	lead := &r.Findings[r.LeadIndex()]
-	if r.Pool == nil || lead.Severity != report.Info || !hasPlanStep(*lead) {
-		return
-	}
-	if 4*len(check.ShownCheck(*lead).Frees) >= r.Pool.Now.Nodes {
-		lead.Severity = report.Warning
-	}
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"iter"
 	"maps"
 	"math"
 	"path"
@@ -68,47 +69,57 @@ var ErrNoKarpenter = errors.New("it has no Karpenter metrics in that time range"
 
 // ReadKarpenter reads the answers of a bundle, like [Read]. A missing answer is an error, because a rate without it would be wrong.
 func ReadKarpenter(file func(string) ([]byte, error), since time.Duration, until time.Time) (*Karpenter, error) {
-	data, err := file(KarpenterIndexFile)
+	w, all, err := readController(file, KarpenterIndexFile, "Karpenter", since, until)
 	if err != nil {
 		return nil, err
 	}
-	var index Index
-	if err := json.Unmarshal(data, &index); err != nil {
-		return nil, fmt.Errorf("%s: %w", KarpenterIndexFile, err)
-	}
-	k := &Karpenter{From: index.From, Until: index.Until, Pools: map[string]*NodePoolCounts{}}
-	if !until.IsZero() && until.Before(k.Until) {
-		k.Until = until
-	}
-	if since > 0 && k.Until.Add(-since).After(k.From) {
-		k.From = k.Until.Add(-since)
-	}
-	all, err := karpenterSeries(file, index.Queries)
-	if err != nil {
-		return nil, err
-	}
-	begin := k.Until
-	for _, s := range all {
-		if first := s.Points[0].At(); first.Before(begin) {
-			begin = first
-		}
-	}
-	if begin.After(k.From) {
-		k.From = begin
-	}
-	if !k.Until.After(k.From) {
+	if !w.Until.After(w.From) {
 		return nil, ErrNoKarpenter
 	}
+	k := &Karpenter{From: w.From, Until: w.Until, Pools: map[string]*NodePoolCounts{}}
 	k.count(all)
 	k.measure(all)
 	return k, nil
 }
 
-// karpenterSeries joins the pages of each series. None is without points.
-func karpenterSeries(file func(string) ([]byte, error), queries []Query) ([]Series, error) {
+// readController returns the series of an autoscaler, and the part of the requested time range that they cover.
+func readController(file func(string) ([]byte, error), indexFile, controller string, since time.Duration, until time.Time) (Window, []Series, error) {
+	data, err := file(indexFile)
+	if err != nil {
+		return Window{}, nil, err
+	}
+	var index Index
+	if err := json.Unmarshal(data, &index); err != nil {
+		return Window{}, nil, fmt.Errorf("%s: %w", indexFile, err)
+	}
+	w := Window{From: index.From, Until: index.Until}
+	if !until.IsZero() && until.Before(w.Until) {
+		w.Until = until
+	}
+	if since > 0 && w.Until.Add(-since).After(w.From) {
+		w.From = w.Until.Add(-since)
+	}
+	for _, q := range index.Queries {
+		w.Step = max(w.Step, time.Duration(min(q.StepSeconds, math.MaxInt32))*time.Second)
+	}
+	all, err := controllerSeries(file, path.Dir(indexFile), controller, index.Queries)
+	begin := w.Until
+	for _, s := range all {
+		if first := s.Points[0].At(); first.Before(begin) {
+			begin = first
+		}
+	}
+	if begin.After(w.From) {
+		w.From = begin
+	}
+	return w, all, err
+}
+
+// controllerSeries joins the pages of each series. None is without points.
+func controllerSeries(file func(string) ([]byte, error), folder, controller string, queries []Query) ([]Series, error) {
 	joined := map[string]Series{}
 	for _, q := range queries {
-		data, err := file(KarpenterFolder + "/" + path.Base(q.File))
+		data, err := file(folder + "/" + path.Base(q.File))
 		if err != nil {
 			return nil, err
 		}
@@ -129,14 +140,17 @@ func karpenterSeries(file func(string) ([]byte, error), queries []Query) ([]Seri
 			}
 		}
 	}
-	all := slices.Collect(maps.Values(joined))
+	var all []Series
+	for _, id := range slices.Sorted(maps.Keys(joined)) {
+		all = append(all, joined[id])
+	}
 	var labels []map[string]string
 	for _, s := range all {
 		slices.SortStableFunc(s.Points, func(a, b Point) int { return cmp.Compare(a.Millis, b.Millis) })
 		labels = append(labels, s.Labels)
 	}
 	if label, clusters := severalClusters(labels); label != "" {
-		return nil, fmt.Errorf("the server has Karpenter metrics of several clusters (%s): select one with --prometheus-match %s=NAME", strings.Join(clusters, ", "), label)
+		return nil, fmt.Errorf("the server has %s metrics of several clusters (%s): select one with --prometheus-match %s=NAME", controller, strings.Join(clusters, ", "), label)
 	}
 	return all, nil
 }
@@ -202,20 +216,30 @@ func (k *Karpenter) count(all []Series) {
 	}
 }
 
-// growth is what a counter added in the time range. One that appears within it, or falls, has started from 0.
+// growth is what a counter added in the time range.
 func (k *Karpenter) growth(points []Point) int {
-	var before, sum float64
-	for _, p := range points {
-		switch {
-		case p.At().After(k.Until), !p.At().After(k.From):
-		case p.Value >= before:
-			sum += p.Value - before
-		default:
-			sum += p.Value
-		}
-		before = p.Value
+	var sum float64
+	for _, by := range (Window{From: k.From, Until: k.Until}).increments(points) {
+		sum += by
 	}
 	return int(math.Round(min(max(sum, 0), math.MaxInt32)))
+}
+
+// increments are what a counter added at each of its points in the window. One that appears within it, or falls, has started from 0.
+func (w Window) increments(points []Point) iter.Seq2[time.Time, float64] {
+	return func(yield func(time.Time, float64) bool) {
+		var before float64
+		for _, p := range points {
+			by := p.Value
+			if p.Value >= before {
+				by -= before
+			}
+			before = p.Value
+			if inside := p.At().After(w.From) && !p.At().After(w.Until); inside && !yield(p.At(), by) {
+				return
+			}
+		}
+	}
 }
 
 func (k *Karpenter) measure(all []Series) {

@@ -48,7 +48,7 @@ func (j *Judged) causes(at time.Time) []*row {
 	var out []*row
 	findings, lead := j.Report.Findings, j.Report.LeadIndex()
 	for i, f := range findings {
-		notable := f.Severity != report.Info || (i == lead && savesNodes(f))
+		notable := f.Severity != report.Info || (i == lead && wastesMuch(j.Report.Pool, f))
 		if !notable || (i != lead && redundant(findings, i, lead)) {
 			continue
 		}
@@ -97,10 +97,13 @@ func (j *Judged) causes(at time.Time) []*row {
 	return []*row{j.row(f, &answer)}
 }
 
-// savesNodes reports whether a lasting cause has a fix that frees nodes in the simulation. It is no fault, but worth a row.
-func savesNodes(f report.Finding) bool {
+// wastesMuch reports whether the fix of a pool's finding frees a tenth of its nodes in the simulation. That is no fault, but worth a row.
+func wastesMuch(pool *report.PoolSummary, f report.Finding) bool {
 	c := check.ShownCheck(f)
-	return f.Code.Has(report.Need) && c != nil && len(c.Frees) > 0
+	if pool == nil || c == nil {
+		return false
+	}
+	return len(c.Frees) > 0 && 10*len(c.Frees) >= pool.Now.Nodes
 }
 
 // redundant reports whether another row of the report stands for findings[i].

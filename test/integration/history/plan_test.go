@@ -21,7 +21,10 @@ import (
 	"github.com/noderes/kubectl-noderes/test/past"
 )
 
-const sizedNamespace = "sized"
+const (
+	sizedNamespace = "sized"
+	sizedGroup     = "eks-sized-00000000-0000-0000-0000-000000000000"
+)
 
 // peaks are two Deployments that usually use 100m and 1Gi. Every night, nightly uses 380m and 6Gi for an hour. Three days ago, a pod of
 // api that is gone used 580m and 2Gi for a quarter of an hour.
@@ -66,10 +69,7 @@ func oversized(t *testing.T) {
 	core, create := client.CoreV1(), metav1.CreateOptions{}
 	must[*corev1.Namespace](t)(core.Namespaces().Create(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: sizedNamespace}}, create))
 	must[*corev1.ServiceAccount](t)(core.ServiceAccounts(sizedNamespace).Create(ctx, &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Name: "default"}}, create))
-	status := fmt.Sprintf("time: %s\nautoscalerStatus: Running\nclusterWide:\n  health: {status: Healthy}\nnodeGroups:\n- name: eks-sized-00000000-0000-0000-0000-000000000000\n"+
-		"  health: {status: Healthy, nodeCounts: {registered: {total: 2, ready: 2}}, cloudProviderTarget: 2, minSize: 1, maxSize: 9}\n", time.Now().UTC().Format(time.RFC3339))
-	stored := must[*corev1.ConfigMap](t)(core.ConfigMaps("kube-system").Create(ctx, &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "cluster-autoscaler-status"}, Data: map[string]string{"status": status}}, create))
-	t.Cleanup(func() { _ = core.ConfigMaps("kube-system").Delete(later, stored.Name, metav1.DeleteOptions{}) })
+	createStatus(t, sizedGroup, 2)
 	for i, name := range []string{"nightly", "api"} {
 		room := corev1.ResourceList{"cpu": resource.MustParse("2400m"), "memory": resource.MustParse("12Gi"), "pods": resource.MustParse("20")}
 		node := must[*corev1.Node](t)(core.Nodes().Create(ctx, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprint("sized-", i), Labels: map[string]string{"eks.amazonaws.com/nodegroup": "sized"}},

@@ -9,6 +9,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 )
 
@@ -33,7 +34,7 @@ func BuildPlugin(ctx context.Context, root, dir string) (string, error) {
 
 // Noderes runs a plugin with a kubeconfig, "" for none, in a folder and an environment of its own.
 func Noderes(ctx context.Context, plugin, home, kubeconfig string, args ...string) (stdout, stderr []byte, err error) {
-	if slices.Contains(args, "--from") { // its commands are then those of a live run in the current context
+	if slices.ContainsFunc(args, func(arg string) bool { return arg == "--from" || strings.HasPrefix(arg, "--from=") }) { // its commands are then those of a live run in the current context
 		args = append(slices.Clone(args), "--context=")
 	}
 	cmd := exec.CommandContext(ctx, plugin, args...)

@@ -32,6 +32,8 @@ type Autoscaler struct {
 	Settings   autoscaler.Settings
 	// FlagsKnown: its command line was read.
 	FlagsKnown bool
+	// Started is when the pod with these settings was created; zero without one.
+	Started time.Time
 	// stated are the flags that the user passed.
 	stated map[string]string
 	// Hosted: a cloud provider runs it, with defaults of its own.
@@ -65,7 +67,7 @@ func (c *Cluster) readAutoscaler() *Autoscaler {
 			s.Tag, version = ImageTag(k.Container.Image), v
 		}
 		args := append(append([]string{}, k.Container.Command...), k.Container.Args...)
-		s.FlagsKnown = len(args) > 0
+		s.FlagsKnown, s.Started = len(args) > 0, k.Created
 		s.Settings = autoscaler.ParseArgs(append(args, c.options.AutoscalerArgs...), version)
 		if s.FlagsKnown {
 			break
@@ -88,7 +90,7 @@ func (c *Cluster) autoscalerContainers() []Controller {
 			continue
 		}
 		if k, ok := autoscaler.IsController(p.Labels, p.Spec.Containers); ok {
-			out = append(out, Controller{Source: "api:pods/" + p.Namespace + "/" + p.Name, Container: p.Spec.Containers[k]})
+			out = append(out, Controller{Source: "api:pods/" + p.Namespace + "/" + p.Name, Container: p.Spec.Containers[k], Created: p.CreationTimestamp.Time})
 		}
 	}
 	deployments, err := c.Snap.Deployments()

@@ -2,6 +2,7 @@ package scaledown
 
 import (
 	"fmt"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -18,6 +19,8 @@ type Membership struct {
 	Tie     report.Evidence
 	// Group is the node's; nil where it is not known, or one of several.
 	Group *autoscaler.Group
+	// OneOf are the groups that the node can be in, if they are several.
+	OneOf []*autoscaler.Group
 
 	node *Node
 }
@@ -75,6 +78,10 @@ func (a *Membership) matchByName() bool {
 	if tied {
 		if len(tie.Groups) == 1 {
 			a.Group = &groups[tie.Groups[0]]
+		} else {
+			for _, i := range tie.Groups {
+				a.OneOf = append(a.OneOf, &groups[i])
+			}
 		}
 		means := "names node group " + groups[tie.Groups[0]].Name
 		if n := len(tie.Groups); n > 1 {
@@ -162,6 +169,11 @@ func (n *Node) Considered() *Membership {
 		return nil
 	}
 	return a
+}
+
+// AllAtMinimum reports whether the node is in one of several groups, none of which may lose a node.
+func (a *Membership) AllAtMinimum() bool {
+	return len(a.OneOf) > 0 && !slices.ContainsFunc(a.OneOf, func(g *autoscaler.Group) bool { return g.Min == 0 || g.Room() > 0 })
 }
 
 // inKnownGroup reports whether the node is at least likely in one particular group. a may be nil.

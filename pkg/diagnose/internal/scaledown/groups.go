@@ -132,6 +132,8 @@ func (g *Groups) verdict(m *Membership) *placement.GroupVerdict {
 		own := g.common
 		if own.Removable = 1; m.Group != nil {
 			own.Removable = int(min(m.Group.Room(), 1))
+		} else if m.AllAtMinimum() {
+			own.Removable = 0
 		}
 		group = &own
 	}

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"strings"
 
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown/turnover"
 	"github.com/noderes/kubectl-noderes/pkg/prometheus"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -19,6 +20,8 @@ type turnovers struct {
 	// groups are those of Cluster Autoscaler, and named has the answer for each name that was asked for.
 	groups map[string]*turnover.Pool
 	named  map[string]*turnover.Pool
+	// groupHistoryErr is why Cluster Autoscaler's metrics were not read.
+	groupHistoryErr error
 }
 
 // TurnoverOf returns that of a NodePool, or else of a node group. It is nil for a NodePool from a file.
@@ -35,13 +38,18 @@ func TurnoverOf(c *Cluster, pool string) *turnover.Pool {
 			read = read.base
 		}
 		h, err := prometheus.ReadKarpenter(c.Snap.File, c.options.Since, c.options.Until)
-		absent := errors.Is(err, fs.ErrNotExist) || errors.Is(err, snapshot.ErrNotCollected) || snapshot.Reason(err) == snapshot.ReasonRefused
-		if err != nil && (!absent || c.options.Since > 0) {
+		if historyMissed(c, err) {
 			c.Gaps.AddError(prometheus.KarpenterFolder, err, "turnover before the last hour", "a Prometheus that scrapes Karpenter: --since 24h --prometheus URL")
 		}
 		c.turnovers.pools = turnover.Read(turnover.Input{Snap: read.Snap, At: c.At, Pools: read.Karpenter.Pools, Nodes: read.Nodes, History: h})
 	})
 	return c.turnovers.pools[pool]
+}
+
+// historyMissed reports whether history is unreadable, or absent although --since asks for it.
+func historyMissed(c *Cluster, err error) bool {
+	absent := errors.Is(err, fs.ErrNotExist) || errors.Is(err, snapshot.ErrNotCollected) || snapshot.Reason(err) == snapshot.ReasonRefused
+	return err != nil && (!absent || c.options.Since > 0)
 }
 
 // groupTurnover is the highest of the groups that a name stands for, or nil.
@@ -54,7 +62,9 @@ func groupTurnover(c *Cluster, name string) *turnover.Pool {
 	if t.groups == nil {
 		t.groups, t.named = map[string]*turnover.Pool{}, map[string]*turnover.Pool{}
 		names := shortNames(all)
-		for i, p := range turnover.ReadGroups(c.Events, all, c.At) {
+		var history *prometheus.Autoscaler
+		history, t.groupHistoryErr = prometheus.ReadAutoscaler(c.Snap.File, c.options.Since, c.options.Until)
+		for i, p := range turnover.ReadGroups(c.Events, all, history, c.At) {
 			p.NodePool, t.groups[all[i].Name] = names[i], p
 		}
 	}
@@ -68,6 +78,23 @@ func groupTurnover(c *Cluster, name string) *turnover.Pool {
 		t.named[name] = highest
 	}
 	return highest
+}
+
+// UncountedTurnover says why only the last hour of a node group is counted although its history is wanted, and records that as a gap.
+// It is empty otherwise.
+func UncountedTurnover(c *Cluster, group string) string {
+	const costs, prefix = "turnover before the last hour", "Turnover is counted only for the last hour: "
+	t := TurnoverOf(c, group)
+	switch err := c.turnovers.groupHistoryErr; {
+	case t == nil || !t.NodeGroup:
+	case historyMissed(c, err):
+		c.Gaps.AddError(prometheus.AutoscalerFolder, err, costs, "a Prometheus that scrapes Cluster Autoscaler: --since 24h --prometheus URL")
+		return prefix + "no history of Cluster Autoscaler's metrics was read."
+	case t.Uncounted != "":
+		c.Gaps.AddText("history of node group "+check.Cut(group, 200), t.Uncounted, costs, "")
+		return prefix + t.Uncounted + "."
+	}
+	return ""
 }
 
 // Churns reports whether a pool's turnover is high and evicts pods. No fix may then add evictions in it.

@@ -105,6 +105,8 @@ func ImageTag(image string) string {
 type Controller struct {
 	Source    string
 	Container corev1.Container
+	// Created is zero for a template.
+	Created time.Time
 }
 
 // Telling returns the label that best identifies a pod's application.

@@ -135,6 +135,9 @@ func Sentences(all ...string) string {
 
 // OwnerName groups pods that run to completion by the kind of their owner, since each has another one.
 func OwnerName(pod *corev1.Pod) string {
+	if ControllerOf(pod).Kind == "Node" {
+		return "static pod " + pod.Namespace + "/" + strings.TrimSuffix(pod.Name, "-"+pod.Spec.NodeName)
+	}
 	if c := ControllerOf(pod); c.Exists() && RunsToCompletion(pod) {
 		return check.Cut(c.Kind, 60) + " pods in " + pod.Namespace
 	}

@@ -78,6 +78,14 @@ func TestEveryReasonInTheMetricsIsARemoval(t *testing.T) {
 	}
 }
 
+func TestOnlySpotInterruptionsGetSpotAdvice(t *testing.T) {
+	for label, want := range map[string]bool{"spot_interrupted": true, "system_status": false} {
+		if fix := steady(2).counted(2, 30, label, 30).explainPool(t).Answer.Fix; strings.Contains(fix.Summary, "spot") != want {
+			t.Errorf("%s: %s", label, fix.Summary)
+		}
+	}
+}
+
 // flapping has a scale-up of a group from 2 to 3 every 12 minutes, and the removal of a node 10 minutes after each.
 func (w *world) flapping(group string, times int) *world {
 	first := len(w.Events)
@@ -114,7 +122,12 @@ func TestTurnoverOfNodeGroups(t *testing.T) {
 	if e := r.Answer.Fix.Edits[0]; e.AsMerge != nil || !strings.Contains(r.Answer.Fix.Undo.Command, "--scale-down-unneeded-time=2m") {
 		t.Errorf("the collected containers stand for the real ones: %s, undo %+v", e.AsMerge, r.Answer.Fix.Undo)
 	}
-	if r := cluster("15m").flapping("a", 5).explainPool(t); patchOf(r) != "" {
+	raised := cluster("15m").flapping("a", 5)
+	if r := raised.explainPool(t); !strings.Contains(patchOf(r), "--scale-down-unneeded-time=1h") {
+		t.Errorf("the loop ran with this timer, and the patch is %q", patchOf(r))
+	}
+	raised.Pods[0].CreationTimestamp = metav1.NewTime(now.Add(-time.Minute))
+	if r := raised.explainPool(t); patchOf(r) != "" {
 		t.Errorf("the timer is raised again: %s", patchOf(r))
 	}
 	for name, w := range map[string]*world{"two loops": cluster("2m").flapping("a", 3), "another group": cluster("2m").flapping("b", 5)} {
@@ -163,6 +176,40 @@ func TestUnmatchedNodes(t *testing.T) {
 	}
 	if plan := must[report.Report](t)(diagnose.Plan(w.open(t), diagnose.PlanOptions{}, diagnose.Options{})).Plan; plan.Now.Nodes != 4 || plan.Settled.Nodes != 2 {
 		t.Errorf("%+v settles at %+v", plan.Now, plan.Settled)
+	}
+}
+
+func TestUnmatchedNodesOfGroupsAtTheirMinimum(t *testing.T) {
+	w := newWorld().autoscaler("v1.36.1", "./cluster-autoscaler").status(group("a", 2, 2), group("b", 2, 2))
+	for i := range 4 {
+		w.node("", fmt.Sprint("ip-", i))
+	}
+	if a := must[report.Report](t)(diagnose.Node(w.open(t), "ip-0", diagnose.Options{})).Answer; a.Code != report.CAMinSize || a.Confidence == report.Proven {
+		t.Errorf("%s, %s", a.Code, a.Confidence)
+	}
+}
+
+func TestScanListsAWastefulPool(t *testing.T) {
+	for busy, want := range map[int]bool{0: true, 30: false} {
+		w := newWorld().autoscaler("v1.36.1", "./cluster-autoscaler", "--v=4").status(group("a", busy+3, 1))
+		d := newDeployment("cluster-autoscaler")
+		d.Spec.Template.Spec = w.Pods[0].Spec
+		w.Deployments = append(w.Deployments, d)
+		for i := range busy + 3 {
+			name, requests := fmt.Sprint("n", i), "3900m"
+			if i < 3 { // above the threshold, although the pods of one node fit on the other two
+				requests = "1100m"
+				w.pod(name, name+"-1", cpus(requests))
+			}
+			w.node("", name, inGroup("a")).pod(name, name+"-0", cpus(requests))
+		}
+		if frees := fixCheck(w.explainPool(t)).Frees; len(frees) != 1 {
+			t.Fatalf("%d busy nodes: the pool's fix frees %v", busy, frees)
+		}
+		rows := must[report.Report](t)(diagnose.Scan(w.open(t), diagnose.Scope{}, diagnose.Options{})).Scan.Rows
+		if got := slices.ContainsFunc(rows, func(r report.ScanRow) bool { return r.Subject.Name == "a" && r.Severity == report.Info }); got != want {
+			t.Errorf("%d busy nodes: %+v", busy, rows)
+		}
 	}
 }
 

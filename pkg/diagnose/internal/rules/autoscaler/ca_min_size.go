@@ -22,14 +22,22 @@ func init() {
 // caMinSize: the node group has no more nodes than it must have (Cluster
 // Autoscaler 1.36, core/scaledown/planner: NodeGroupMinSizeReached).
 func caMinSize(a *Node) []report.Finding {
-	if a.Group == nil || !a.verdict.Barred(placement.MinSizeReached) || !atMinimum(*a.Group) {
+	g := a.Group
+	if a.AllAtMinimum() {
+		g = a.OneOf[0]
+	}
+	if g == nil || !a.verdict.Barred(placement.MinSizeReached) || !atMinimum(*g) {
 		return nil
 	}
-	f := a.groupMinSize(*a.Group)
+	f := a.groupMinSize(*g)
 	f.Subject = a.Subject()
 	f.Cap(a.Belongs)
-	f.Summary = fmt.Sprintf("%s is not scaled down while its node group is at its minimum size: %s.", a.kept(), groupText(*a.Group))
-	f.Headline = fmt.Sprintf("the node group is at its minimum size of %s", check.Plural(a.Group.Min, "node"))
+	f.Summary = fmt.Sprintf("%s is not scaled down while its node group is at its minimum size: %s.", a.kept(), groupText(*g))
+	if a.Group == nil {
+		f.Headline = fmt.Sprintf("each of the %d node groups that it can be in is at its minimum size", len(a.OneOf))
+		f.Summary = fmt.Sprintf("%s is not scaled down: %s, such as %s.", a.kept(), f.Headline, groupText(*g))
+		f.Remedies = []report.Remedy{{Summary: "Look up the node's group at the provider, and lower its minimum size."}}
+	}
 	f.Because = append(f.Because, a.Tie)
 	if a.neededByPods() {
 		f.Remedies = []report.Remedy{report.NoChange("The node's pods keep it with a lower minimum size too.")}

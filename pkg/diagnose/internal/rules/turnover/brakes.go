@@ -40,6 +40,9 @@ func (p churning) brakes() []report.Remedy {
 	case turnover.Expired:
 		out = p.longerExpiry()
 	case turnover.Interrupted:
+		if p.unrelatedToSpot() {
+			return []report.Remedy{{Summary: "Check the cloud provider's health events and audit log for why the instances fail or are stopped.", Short: "find why instances stop"}}
+		}
 		return []report.Remedy{{Summary: "Allow more instance types and zones, so that Karpenter can choose spot capacity that is reclaimed less often. " +
 			"Run the pods that must not move on on-demand nodes.", Short: "diversify instance types"}}
 	case turnover.Unhealthy:

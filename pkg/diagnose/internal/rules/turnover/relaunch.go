@@ -36,7 +36,7 @@ func (p churning) explainRelaunches(f *report.Finding) (cause string) {
 	if pod == nil {
 		f.Key, f.Remedies = keyShortTimer, p.outlastCycle()
 		name, wait := p.timer()
-		if wait > p.ShortestLife {
+		if p.timerRaised() {
 			return fmt.Sprintf("the load returned within %s of each removal", scaledown.Span(p.LongestGap))
 		}
 		return fmt.Sprintf("%s is %s, and the load returns within %s of a removal", name, scaledown.Span(wait), scaledown.Span(p.LongestGap))
@@ -99,6 +99,16 @@ func (p churning) timer() (name string, wait time.Duration) {
 	return "consolidateAfter", p.object.Disruption().ConsolidateAfter.Duration
 }
 
+// timerRaised reports whether the timer is longer now than it was for the loops. The ages of a group's removed nodes are only lower
+// bounds, so an autoscaler that ran with the same arguments then overrules them.
+func (p churning) timerRaised() bool {
+	if started := p.cluster.Autoscaler().Started; p.NodeGroup && !started.IsZero() && started.Before(p.LastLoop) {
+		return false
+	}
+	_, wait := p.timer()
+	return wait > p.ShortestLife
+}
+
 // pauses are the timers that are proposed to bridge a pause of the load.
 var pauses = []time.Duration{5 * time.Minute, 10 * time.Minute, 15 * time.Minute, 30 * time.Minute, time.Hour, 2 * time.Hour}
 
@@ -108,7 +118,7 @@ func (p churning) outlastCycle() []report.Remedy {
 	name, wait := p.timer()
 	disabled := !p.NodeGroup && !p.object.Disruption().ConsolidateAfter.Set
 	switch {
-	case wait > p.ShortestLife, disabled:
+	case p.timerRaised(), disabled:
 		return alreadySlowed()
 	case p.cluster.PodsErr != nil:
 		return []report.Remedy{{Summary: "Explain the pool, which also reads the pods: a Pending pod can cause this loop, and then no timer ends it.",
@@ -136,7 +146,7 @@ func (p churning) outlastCycle() []report.Remedy {
 		if source := scaledown.SourceOf(p.cluster, r.Steps.Edits()[0].Object); source != "" {
 			r.Steps = change.SetByHand(source, name, scaledown.Span(wait), text)
 		}
-		r.Check = &report.Check{Outcome: report.Clears, Detail: fmt.Sprintf("Compared with the events: the longest pause was %s, so none of the %d nodes would have been added again.", scaledown.Span(wait+p.LongestGap), p.Relaunched)}
+		r.Check = &report.Check{Outcome: report.Clears, Detail: fmt.Sprintf("Compared with the %s: the longest pause was %s, so none of the %d nodes would have been added again.", p.Source, scaledown.Span(wait+p.LongestGap), p.Relaunched)}
 	}
 	return []report.Remedy{scaledown.ToWriter(p.cluster, r)}
 }

@@ -4,6 +4,7 @@ package turnover
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -53,7 +54,11 @@ func (p churning) finding() report.Finding {
 	if counted := p.Recorded && !p.ByExpiry; counted && !reasonInferred && !p.NodeGroup {
 		confidence = report.Proven
 	}
-	if p.Source == turnover.FromHistory {
+	switch {
+	case p.Source == turnover.FromHistory && p.NodeGroup:
+		because = []report.Evidence{{Source: "prometheus:" + p.Metric, At: p.Until, Value: check.Plural(p.disrupted(), "removal"),
+			Means: fmt.Sprintf("in %s; a scale-up followed %d of them within %s", window, p.Replaced, scaledown.Span(turnover.Soon))}}
+	case p.Source == turnover.FromHistory:
 		because = append([]report.Evidence{{Source: "prometheus:karpenter_nodeclaims_disrupted_total", Field: "nodepool=" + p.NodePool, At: p.Until,
 			Value: "+" + strconv.Itoa(p.disrupted()), Means: fmt.Sprintf("in %s; %s launched, and %s evicted in all NodePools", window, check.Plural(p.Launched, "node"), check.Plural(p.Drained, "pod"))}}, because...)
 	}
@@ -138,6 +143,9 @@ func (p churning) cause() string {
 	case turnover.Expired:
 		return "expiration, which no disruption budget can limit"
 	case turnover.Interrupted:
+		if p.unrelatedToSpot() {
+			return "interruptions (" + scaledown.Some(p.Interruptions) + "), which no disruption budget can limit"
+		}
 		return "interruptions, which no disruption budget can limit"
 	case turnover.Unhealthy:
 		if p.cluster.Release.Rules.RepairByMethod {
@@ -149,6 +157,11 @@ func (p churning) cause() string {
 		return "a reason that this version does not know: " + check.Cut(scaledown.Some(p.OtherLabels), 100)
 	}
 	return "forceful deletion, which no disruption budget can limit"
+}
+
+// unrelatedToSpot reports whether the metrics name the interruptions, and none reclaimed spot capacity.
+func (p churning) unrelatedToSpot() bool {
+	return len(p.Interruptions) > 0 && !slices.Contains(p.Interruptions, "spot_interrupted")
 }
 
 // workloads names those that were evicted, or else those that will be.

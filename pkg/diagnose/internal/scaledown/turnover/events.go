@@ -57,16 +57,17 @@ func (p *Pool) countEvents(lives []*life, at time.Time) {
 	}
 	p.judgeEvictions(lives, removals, launches)
 	if !p.High && p.Nodes[Empty] > 0 && !p.shrank(lives, removals) {
-		p.judgeRelaunches(findLoops(Empty, removals, launches), p.Nodes[Empty])
+		p.judgeRelaunches(findLoops(Empty, removals, launches), p.Nodes[Empty], hourlyThreshold)
 	}
 }
 
 // judgeRelaunches is for nodes that are removed as unneeded, which is a loop only if a launch follows soon.
-func (p *Pool) judgeRelaunches(l loops, removed int) {
+func (p *Pool) judgeRelaunches(l loops, removed int, least float64) {
 	if l.relaunched < LeastLoops {
 		return
 	}
-	if p.judge(l.reason, removed, hourlyThreshold); p.High {
+	if p.judge(l.reason, removed, least); p.High {
+		p.LastLoop = l.last
 		p.Loops, p.Relaunched, p.Removals = l.relaunched, l.relaunched, l.quoted
 		p.LongestGap, p.ShortestLife, p.Idle = l.longestGap, cmp.Or(l.shortestLife, Soon), float64(l.absent)/float64(p.Window())
 	}
@@ -157,6 +158,9 @@ type loops struct {
 	// count is all of them, and relaunched those after which pending pods needed a new node. absent is the time between the two.
 	count, relaunched  int
 	absent, longestGap time.Duration
+	// followed counts the nodes of the relaunched rounds, and last is the latest such round.
+	followed int
+	last     time.Time
 	// shortestLife is zero if no launch of a removed node is recorded.
 	shortestLife time.Duration
 	quoted       []report.Evidence
@@ -181,8 +185,11 @@ func findLoops(reason report.Reason, removals, launches []*life) loops {
 		// Nodes that are removed together are one round.
 		launchedSoon := len(launches) > 0 && launches[0].launched.Sub(l.removed) <= Soon
 		followed := relaunches && l.removed.After(lastLaunch) && launchedSoon
+		if launchedSoon {
+			out.followed += 1 + l.others
+		}
 		if followed {
-			lastLaunch = launches[0].launched
+			lastLaunch, out.last = launches[0].launched, l.removed
 			out.relaunched, out.absent = out.relaunched+1, out.absent+lastLaunch.Sub(l.removed)
 			out.longestGap = max(out.longestGap, lastLaunch.Sub(l.removed))
 		}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
+	"github.com/noderes/kubectl-noderes/pkg/prometheus"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -28,8 +29,8 @@ var grownGroup = regexp.MustCompile(`\{(\S{1,300}) ([0-9]{1,6})->([0-9]{1,6}) `)
 const sameScan = 30 * time.Second
 
 // ReadGroups returns the turnover of each of Cluster Autoscaler's node groups, in their order. No event names the group of a removed
-// node. It follows from the node's name, or from a scale-up that starts below the size that the one before reached.
-func ReadGroups(events []corev1.Event, groups []autoscaler.Group, at time.Time) []*Pool {
+// node. It follows from the node's name, or from a scale-up that starts below the size that the one before reached. history may be nil.
+func ReadGroups(events []corev1.Event, groups []autoscaler.Group, history *prometheus.Autoscaler, at time.Time) []*Pool {
 	scaleUps, removals := readScaling(events, at)
 	for _, l := range removals {
 		if i := autoscaler.NamedAfter(l.name, groups); i >= 0 {
@@ -43,6 +44,12 @@ func ReadGroups(events []corev1.Event, groups []autoscaler.Group, at time.Time) 
 		p := &Pool{Turnover: report.Turnover{NodePool: g.Name, NodeGroup: true}}
 		p.countScaling(slices.DeleteFunc(slices.Clone(removals), func(l *life) bool { return l.pool != g.Name }), ups, int(g.Size()), at)
 		out = append(out, p)
+	}
+	if history != nil {
+		h := newGroupHistory(history, groups)
+		for i, g := range groups {
+			h.count(out[i], g)
+		}
 	}
 	return out
 }
@@ -128,5 +135,5 @@ func (p *Pool) countScaling(removals []*life, ups []scaleUp, size int, at time.T
 			l.launched = ups[i-1].at
 		}
 	}
-	p.judgeRelaunches(findLoops(ScaleDown, removals, launches), len(removals))
+	p.judgeRelaunches(findLoops(ScaleDown, removals, launches), len(removals), hourlyThreshold)
 }

@@ -40,6 +40,9 @@ func (p *Pool) countHistory(h *prometheus.Karpenter) {
 		if !known {
 			reason, past.OtherLabels = Deleted, append(past.OtherLabels, label)
 		}
+		if reason == Interrupted {
+			past.Interruptions = append(past.Interruptions, strings.ToLower(label))
+		}
 		if past.Nodes[reason] += nodes; p.evicts(reason) {
 			evicting += nodes
 		}
@@ -48,6 +51,7 @@ func (p *Pool) countHistory(h *prometheus.Karpenter) {
 		past.Drift = append(past.Drift, reason)
 	}
 	slices.Sort(past.OtherLabels)
+	slices.Sort(past.Interruptions)
 	slices.Sort(past.Drift)
 	past.Drift = slices.Compact(past.Drift)
 	// In a short time range, one rollout would reach the rate.

@@ -30,6 +30,8 @@ type life struct {
 	event    *corev1.Event // of its removal
 	drift    string
 	stockout bool
+	// others counts the further nodes that were removed with it, where metrics record only their number.
+	others int
 }
 
 // voluntary is the reason that ends a message such as "Disrupting NodeClaim: Underutilized". Older versions append the decision.

@@ -77,6 +77,12 @@ type Pool struct {
 	// LongestGap is the longest time from a removal to the launch that followed it. ShortestLife is the least age at which a node of
 	// the loops was removed.
 	LongestGap, ShortestLife time.Duration
+	// LastLoop is the latest removal of an unneeded node that a launch followed.
+	LastLoop time.Time
+	// Metric is what a node group's history is counted from, and Uncounted why that history, although read, gives no counts.
+	Metric, Uncounted string
+	// Interruptions are the reasons in Karpenter's metrics that count as Interrupted.
+	Interruptions []string
 	// Recent are the disruptions that events and NodeClaims show, the oldest first.
 	Recent []Disruption
 	// OtherLabels are the reasons in Karpenter's metrics that are not known, and count as Deleted.

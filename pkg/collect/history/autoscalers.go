@@ -1,0 +1,42 @@
+package history
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"maps"
+	"path"
+	"slices"
+	"time"
+
+	"github.com/noderes/kubectl-noderes/pkg/prometheus"
+)
+
+// ReadKarpenter asks a server for Karpenter's counters. It returns files by their paths in a bundle, either all or none.
+func ReadKarpenter(ctx context.Context, server Server, w prometheus.Window, match []string) (map[string][]byte, error) {
+	return readController(ctx, server, prometheus.KarpenterIndexFile, w, prometheus.KarpenterQueries(w, match), prometheus.ReadKarpenter)
+}
+
+// ReadAutoscaler does the same for Cluster Autoscaler.
+func ReadAutoscaler(ctx context.Context, server Server, w prometheus.Window, match []string) (map[string][]byte, error) {
+	return readController(ctx, server, prometheus.AutoscalerIndexFile, w, prometheus.AutoscalerQueries(w, match), prometheus.ReadAutoscaler)
+}
+
+// readController returns the answers only if parse can use them.
+func readController[T any](ctx context.Context, server Server, indexFile string, w prometheus.Window, queries []prometheus.Query,
+	parse func(func(string) ([]byte, error), time.Duration, time.Time) (T, error)) (map[string][]byte, error) {
+	answers := queryAll(ctx, server, queries)
+	if len(answers.Failed) > 0 {
+		return nil, answers.Failed[slices.Min(slices.Collect(maps.Keys(answers.Failed)))]
+	}
+	data, err := json.Marshal(prometheus.Index{Server: server.Name, Window: w, Queries: queries})
+	files := map[string][]byte{indexFile: append(data, '\n')}
+	for name, answer := range answers.Files {
+		files[path.Join(path.Dir(indexFile), name)] = answer
+	}
+	_, unusable := parse(func(name string) ([]byte, error) { return files[name], nil }, 0, time.Time{})
+	if err := errors.Join(err, unusable); err != nil {
+		return nil, err
+	}
+	return files, nil
+}

@@ -1,0 +1,106 @@
+package turnover
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
+	"github.com/noderes/kubectl-noderes/pkg/prometheus"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// targetLag is how long after a removal the autoscaler may report the old target size, which it caches.
+const targetLag = 2 * time.Minute
+
+// groupHistory gives node groups their share of Cluster Autoscaler's metrics.
+type groupHistory struct {
+	*prometheus.Autoscaler
+	// removals are those of the cluster.
+	removals []prometheus.Resize
+	// only is the one group whose size can change, to which the cluster's counters then belong.
+	only string
+}
+
+func newGroupHistory(h *prometheus.Autoscaler, groups []autoscaler.Group) groupHistory {
+	out := groupHistory{Autoscaler: h, removals: slices.DeleteFunc(slices.Clone(h.Cluster), func(r prometheus.Resize) bool { return r.By > 0 })}
+	if elastic := slices.DeleteFunc(slices.Clone(groups), func(g autoscaler.Group) bool { return g.Max <= g.Min }); len(elastic) == 1 {
+		out.only = elastic[0].Name
+	}
+	return out
+}
+
+// count replaces the counts of the events, unless only those are high. If the metrics cannot, Uncounted says why.
+func (h groupHistory) count(p *Pool, g autoscaler.Group) {
+	past := Pool{Turnover: report.Turnover{NodePool: g.Name, NodeGroup: true}, Recorded: true}
+	var resizes []prometheus.Resize
+	peak, ofGroup := h.Peaks[g.Name]
+	switch {
+	case 2*h.Step > Soon:
+		p.Uncounted = "the steps of so long a range hide loops; use --since=7d"
+		return
+	case ofGroup:
+		resizes, past.Size, past.Metric = slices.DeleteFunc(slices.Clone(h.Groups[g.Name]), h.removedByOthers), peak, prometheus.GroupTarget
+	case g.Name == h.only:
+		resizes, past.Size, past.Metric = h.Cluster, peakBefore(int(g.Size()), h.Cluster), prometheus.NodesScaledDown
+	default:
+		p.Uncounted = fmt.Sprintf("Cluster Autoscaler's removals (%d) name no group without its flag --emit-per-nodegroup-metrics", -sum(h.removals))
+		return
+	}
+	past.setRange(FromHistory, h.From, h.Until)
+	past.countResizes(resizes, h.Step)
+	if past.High || !p.High {
+		*p = past
+	}
+}
+
+// removedByOthers reports whether a target fell although the autoscaler counted no removal, as in a rolling upgrade.
+func (h groupHistory) removedByOthers(r prometheus.Resize) bool {
+	if r.By > 0 {
+		return false
+	}
+	i, _ := slices.BinarySearchFunc(h.removals, r.At.Add(-h.Step-targetLag), func(e prometheus.Resize, t time.Time) int { return e.At.Compare(t) })
+	return i == len(h.removals) || h.removals[i].At.After(r.At.Add(h.Step))
+}
+
+func sum(resizes []prometheus.Resize) (nodes int) {
+	for _, r := range resizes {
+		nodes += r.By
+	}
+	return nodes
+}
+
+// peakBefore is the largest size on the way to the present one.
+func peakBefore(size int, resizes []prometheus.Resize) int {
+	peak := size
+	for _, r := range slices.Backward(resizes) {
+		size -= r.By
+		peak = max(peak, size)
+	}
+	return peak
+}
+
+// countResizes rates only the removals that a scale-up soon follows: a group that shrinks between distant peaks works as intended.
+func (p *Pool) countResizes(resizes []prometheus.Resize, step time.Duration) {
+	var removals, launches []*life
+	var lastLaunch time.Time
+	removed := 0
+	// Within one step, the removal is taken to be the first: --scale-down-delay-after-add makes the other order unlikely.
+	for _, r := range slices.SortedStableFunc(slices.Values(resizes), func(a, b prometheus.Resize) int { return cmp.Or(a.At.Compare(b.At), a.By-b.By) }) {
+		if r.By > 0 {
+			launches, lastLaunch, p.Launched = append(launches, &life{launched: r.At}), r.At, p.Launched+r.By
+			continue
+		}
+		removals, removed = append(removals, &life{launched: lastLaunch, removed: r.At, reason: ScaleDown, others: -r.By - 1}), removed-r.By
+	}
+	if removed == 0 {
+		return
+	}
+	p.Nodes = map[report.Reason]int{ScaleDown: removed}
+	l := findLoops(ScaleDown, removals, launches)
+	if replaced := min(l.followed, p.Launched); replaced >= 2*p.Size {
+		l.longestGap, l.shortestLife = l.longestGap+step, l.shortestLife+step
+		p.judgeRelaunches(l, replaced, threshold)
+	}
+}
