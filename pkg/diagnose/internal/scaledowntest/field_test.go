@@ -116,14 +116,14 @@ func TestTurnoverOfNodeGroups(t *testing.T) {
 	if got := r.Pool.Turnover; r.Answer.Code != report.HighTurnover || !got.NodeGroup || got.Nodes["ScaleDown"] != 4 || got.Launched != 5 {
 		t.Fatalf("%s: %+v", r.Answer.Code, got)
 	}
-	if !strings.Contains(patchOf(r), "--scale-down-unneeded-time=15m") {
+	if !strings.Contains(patchOf(r), "--scale-down-unneeded-time=10m") {
 		t.Errorf("patch %s", patchOf(r))
 	}
 	if e := r.Answer.Fix.Edits[0]; e.AsMerge != nil || !strings.Contains(r.Answer.Fix.Undo.Command, "--scale-down-unneeded-time=2m") {
 		t.Errorf("the collected containers stand for the real ones: %s, undo %+v", e.AsMerge, r.Answer.Fix.Undo)
 	}
-	raised := cluster("15m").flapping("a", 5)
-	if r := raised.explainPool(t); !strings.Contains(patchOf(r), "--scale-down-unneeded-time=1h") {
+	raised := cluster("10m").flapping("a", 5)
+	if r := raised.explainPool(t); !strings.Contains(patchOf(r), "--scale-down-unneeded-time=30m") {
 		t.Errorf("the loop ran with this timer, and the patch is %q", patchOf(r))
 	}
 	raised.Pods[0].CreationTimestamp = metav1.NewTime(now.Add(-time.Minute))
@@ -206,7 +206,7 @@ func TestScanListsAWastefulPool(t *testing.T) {
 		if frees := fixCheck(w.explainPool(t)).Frees; len(frees) != 1 {
 			t.Fatalf("%d busy nodes: the pool's fix frees %v", busy, frees)
 		}
-		rows := must[report.Report](t)(diagnose.Scan(w.open(t), diagnose.Scope{}, diagnose.Options{})).Scan.Rows
+		rows := must[report.Report](t)(diagnose.Scan(w.open(t), diagnose.Scope{Nodes: true}, diagnose.Options{})).Scan.Rows
 		if got := slices.ContainsFunc(rows, func(r report.ScanRow) bool { return r.Subject.Name == "a" && r.Severity == report.Info }); got != want {
 			t.Errorf("%d busy nodes: %+v", busy, rows)
 		}

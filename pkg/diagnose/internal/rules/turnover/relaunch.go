@@ -99,32 +99,45 @@ func (p churning) timer() (name string, wait time.Duration) {
 	return "consolidateAfter", p.object.Disruption().ConsolidateAfter.Duration
 }
 
-// timerRaised reports whether the timer is longer now than it was for the loops. The ages of a group's removed nodes are only lower
-// bounds, so an autoscaler that ran with the same arguments then overrules them.
+// timerRaised reports whether the timer may be longer now than it was for the loops.
 func (p churning) timerRaised() bool {
-	if started := p.cluster.Autoscaler().Started; p.NodeGroup && !started.IsZero() && started.Before(p.LastLoop) {
-		return false
-	}
 	_, wait := p.timer()
+	// The ages of a group's removed nodes are only lower bounds, so the age of the autoscaler's pod comes first.
+	if started := p.started(); !started.IsZero() {
+		return started.After(p.LastLoop) && wait > min(p.ShortestLife, 2*p.LongestGap)
+	}
 	return wait > p.ShortestLife
+}
+
+// started is since when the autoscaler of a node group has had its arguments; zero if that is not known.
+func (p churning) started() time.Time {
+	if !p.NodeGroup {
+		return time.Time{}
+	}
+	return p.cluster.Autoscaler().Started
 }
 
 // pauses are the timers that are proposed to bridge a pause of the load.
 var pauses = []time.Duration{5 * time.Minute, 10 * time.Minute, 15 * time.Minute, 30 * time.Minute, time.Hour, 2 * time.Hour}
 
-// outlastCycle proposes a timer of twice the longest pause of the load. It also exceeds the shortest life of a node, by which a later
-// run recognizes that it was raised.
+// outlastCycle proposes a timer of twice the longest pause of the load. Unless the autoscaler's restart will show that it was raised,
+// it also exceeds the shortest life of a node, by which a later run recognizes that.
 func (p churning) outlastCycle() []report.Remedy {
 	name, wait := p.timer()
 	disabled := !p.NodeGroup && !p.object.Disruption().ConsolidateAfter.Set
 	switch {
+	case p.timerRaised() && !p.started().IsZero():
+		return []report.Remedy{{Summary: "Wait: Cluster Autoscaler has restarted since the last of these loops, perhaps with a longer timer. If another follows, run this again.", Short: "wait: autoscaler restarted"}}
 	case p.timerRaised(), disabled:
 		return alreadySlowed()
 	case p.cluster.PodsErr != nil:
 		return []report.Remedy{{Summary: "Explain the pool, which also reads the pods: a Pending pod can cause this loop, and then no timer ends it.",
 			Short: "explain the pool", Steps: change.Plugin("explain", "nodepool", p.NodePool)}}
 	}
-	i := slices.IndexFunc(pauses, func(d time.Duration) bool { return d >= 2*(wait+p.LongestGap) && d > p.ShortestLife })
+	i := slices.IndexFunc(pauses, func(d time.Duration) bool {
+		recognizable := d > p.ShortestLife || !p.started().IsZero()
+		return d >= 2*(wait+p.LongestGap) && recognizable
+	})
 	longer := 2 * (wait + p.LongestGap).Round(time.Minute)
 	if i >= 0 {
 		longer = pauses[i]
