@@ -2,7 +2,6 @@ package plan
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -11,17 +10,26 @@ import (
 // minAlike is the number of workloads from which one warning stands for all.
 const minAlike = 3
 
-// warningsOf lists the cautions of the fixes. Those that differ only in the workload that they name are given once.
+// warningsOf lists the cautions of the fixes. The same change of many workloads, with the same kinds of caution, warns once.
 func warningsOf(fixes []*proposal) (out report.Cautions) {
 	type alike struct {
 		cautions report.Cautions
 		targets  []string
 	}
+	// form is the place of a caution among those of a change.
+	type form struct {
+		action, kinds string
+		index         int
+	}
 	var order []*alike
-	byForm := map[report.Caution]*alike{}
+	byForm := map[form]*alike{}
 	for _, f := range fixes {
+		kinds := ""
 		for _, c := range f.cautions {
-			form := report.Caution{Kind: c.Kind, Text: strings.ReplaceAll(c.Text, f.target, "")}
+			kinds += string(c.Kind) + " "
+		}
+		for i, c := range f.cautions {
+			form := form{f.action, kinds, i}
 			if byForm[form] == nil {
 				byForm[form] = &alike{}
 				order = append(order, byForm[form])
@@ -33,10 +41,10 @@ func warningsOf(fixes []*proposal) (out report.Cautions) {
 	}
 	for _, a := range order {
 		if len(a.cautions) < minAlike {
-			out = append(out, a.cautions...)
+			out = append(out, slices.DeleteFunc(a.cautions, func(c report.Caution) bool { return slices.Contains(out, c) })...)
 			continue
 		}
-		out = append(out, report.Caution{Kind: a.cautions[0].Kind, Text: a.cautions[0].Text + " The same applies to " + scaledown.Some(a.targets[1:]) + "."})
+		out = append(out, report.Caution{Kind: a.cautions[0].Kind, Text: a.cautions[0].Text + " A similar warning applies to " + scaledown.Some(a.targets[1:]) + "."})
 	}
 	return out
 }
