@@ -36,11 +36,16 @@ func TestBlockerLeadsOnlyIfItsFixFreesTheNode(t *testing.T) {
 }
 
 func TestRequirementExcludesCheaperTypes(t *testing.T) {
-	r := twoSizes("1", func(p *karpenter.NodePool) {
+	w := twoSizes("1", func(p *karpenter.NodePool) {
 		p.Spec.Template.Spec.Requirements = []karpenter.Requirement{{NodeSelectorRequirement: corev1.NodeSelectorRequirement{Key: "karpenter.k8s.aws/instance-cpu", Operator: corev1.NodeSelectorOpGt, Values: []string{"3"}}}}
-	}).explain(t, "x")
-	if a := r.Answer; a.Reason != "ExcludedByRequirement" || a.Fix.Check == nil || !slices.Equal(a.Fix.Check.Frees, []string{"x"}) {
-		t.Errorf("%+v, fix %+v", a, a.Fix)
+	})
+	a := w.explain(t, "x").Answer
+	if a.Reason != "ExcludedByRequirement" || a.Fix.Check == nil || !slices.Equal(a.Fix.Check.Frees, []string{"x"}) {
+		t.Fatalf("%+v, fix %+v", a, a.Fix)
+	}
+	plan := must[report.Report](t)(diagnose.Plan(w.open(t), diagnose.PlanOptions{}, diagnose.Options{})).Plan
+	if len(plan.Steps) != 1 || !slices.Equal(plan.Steps[0].Edits[0].Patch, a.Fix.Edits[0].Patch) {
+		t.Errorf("the plan has the steps %+v", plan.Steps)
 	}
 }
 
