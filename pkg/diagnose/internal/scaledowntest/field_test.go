@@ -285,15 +285,3 @@ func TestNoEditOfAnAddon(t *testing.T) {
 		t.Error("the add-on is edited")
 	}
 }
-
-func TestAlikeWarningsAreGivenOnce(t *testing.T) {
-	w := scratchUsers(8)
-	w.Deployments = nil // so that there is no switch for all
-	plan := must[report.Report](t)(diagnose.Plan(w.open(t), diagnose.PlanOptions{}, diagnose.Options{})).Plan
-	if len(plan.Steps) == 0 || len(plan.Steps[0].Edits) < 4 {
-		t.Fatalf("%+v", plan.Steps)
-	}
-	if step := plan.Steps[0]; len(step.Warnings) == 0 || len(step.Warnings) > 3 {
-		t.Errorf("%d edits have the warnings %+v", len(step.Edits), step.Warnings)
-	}
-}

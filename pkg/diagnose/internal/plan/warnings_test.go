@@ -1,0 +1,33 @@
+package plan
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+func TestAlikeWarningsAreGivenOnce(t *testing.T) {
+	fix := func(target, action string) *proposal {
+		return &proposal{target: target, action: action, cautions: report.Warn(report.CautionRestart, target+" restarts.").Warn(report.CautionSideEffect, "Pods move.")}
+	}
+	for name, c := range map[string]struct {
+		fixes []*proposal
+		want  int
+	}{
+		"two workloads":   {[]*proposal{fix("web", "evict"), fix("api", "evict")}, 3},
+		"three workloads": {[]*proposal{fix("web", "evict"), fix("api", "evict"), fix("db", "evict")}, 2},
+		"another change":  {[]*proposal{fix("web", "evict"), fix("api", "evict"), fix("db", "scale")}, 4},
+	} {
+		got := warningsOf(c.fixes)
+		if len(got) != c.want {
+			t.Errorf("%s: %v", name, got)
+		}
+		for _, f := range c.fixes {
+			if !slices.ContainsFunc(got, func(w report.Caution) bool { return strings.Contains(w.Text, f.target) }) {
+				t.Errorf("%s: no warning names %s: %v", name, f.target, got)
+			}
+		}
+	}
+}
