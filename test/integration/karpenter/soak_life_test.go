@@ -127,14 +127,14 @@ func (l *life) scale(ctx context.Context, t *testing.T, name string, replicas in
 	l.edit(ctx, t, deployments, name, fmt.Sprintf(`{"spec":{"replicas":%d}}`, replicas))
 }
 
-// stepEvery and the 12 steps make a cycle of 5 minutes.
-const stepEvery = 25 * time.Second
+// The steps of a cycle take 5 minutes.
+const stepEvery, cycle = 25 * time.Second, 12
 
 // step takes the next step of the cycle, and names it. Karpenter launches and consolidates by itself.
 func (l *life) step(ctx context.Context, t *testing.T) string {
 	t.Helper()
 	l.steps++
-	switch l.steps % 12 {
+	switch l.steps % cycle {
 	case 1:
 		// The cluster has no metrics, so the HPA follows its bounds.
 		l.edit(ctx, t, autoscalers, "api", `{"spec":{"minReplicas":8,"maxReplicas":9}}`)
@@ -145,7 +145,7 @@ func (l *life) step(ctx context.Context, t *testing.T) string {
 		for _, name := range []string{"web", frozenPool + "-batch"} {
 			l.edit(ctx, t, deployments, name, fmt.Sprintf(`{"spec":{"template":{"metadata":{"annotations":{"revision":"%d"}}}}}`, l.steps))
 		}
-		l.scale(ctx, t, frozenPool+"-batch", l.steps%12/7)
+		l.scale(ctx, t, frozenPool+"-batch", l.steps%cycle/7)
 		return "rollout"
 	case 4:
 		l.edit(ctx, t, autoscalers, "api", `{"spec":{"minReplicas":1,"maxReplicas":2}}`)

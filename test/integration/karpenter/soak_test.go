@@ -113,7 +113,11 @@ func TestSoak(t *testing.T) {
 		s.askAll(ctx, t, scores)
 		time.Sleep(time.Until(next))
 	}
+	s.readDisruptions(ctx, t)
 	t.Logf("%d rounds; Karpenter consolidated %d nodes and replaced %d for drift", s.round, len(s.consolidated), len(s.drifted))
+	if missed := len(s.consolidated) == 0 || len(s.drifted) == 0; missed && s.steps > 2*cycle {
+		t.Error("the cluster was not disrupted for both reasons")
+	}
 	for _, sc := range scores {
 		s.refute(t, sc)
 		t.Log(sc)
@@ -163,6 +167,22 @@ func (s *soak) observe(ctx context.Context, t *testing.T) (healthy []string) {
 		}
 	}
 	return healthy
+}
+
+// readDisruptions adds the nodes that Karpenter removed between two observations, from its events.
+func (s *soak) readDisruptions(ctx context.Context, t *testing.T) {
+	t.Helper()
+	for _, e := range s.list(ctx, t, events) {
+		message, _, _ := unstructured.NestedString(e.Object, "message")
+		node, _, _ := unstructured.NestedString(e.Object, "involvedObject", "name")
+		switch reason, ok := strings.CutPrefix(message, "Disrupting Node: "); {
+		case !ok:
+		case strings.HasPrefix(reason, "Drifted"):
+			s.drifted[node] = true
+		case s.consolidated[node].IsZero():
+			s.consolidated[node] = e.GetCreationTimestamp().Time
+		}
+	}
 }
 
 // askAll asks one round of questions. A command with several names gives an answer for each.

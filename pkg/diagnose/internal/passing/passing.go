@@ -31,7 +31,9 @@ const (
 	Probes = time.Minute
 	// PodStart: a pod is running and not Ready yet. The kubelet's longest restart back-off.
 	PodStart = 5 * time.Minute
-	// PodStop: a pod remains after its grace period. Five times what Karpenter waits for one.
+	// PodCleanup: a pod remains after its grace period while the kubelet cleans up. What Karpenter waits for one.
+	PodCleanup = time.Minute
+	// PodStop: such a pod holds up a drain. Five times PodCleanup.
 	PodStop = 5 * time.Minute
 
 	// Rollout: pods are being replaced, which includes image pulls and init containers. A Deployment's progressDeadlineSeconds.

@@ -12,6 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/exits"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -88,7 +89,19 @@ func podDisrupted(c *facts.Pod) []report.Finding {
 		}
 	}
 	f.Remedies = []report.Remedy{remedy}
+	if reason == "EvictionByEvictionAPI" && isBeingReplaced(c) {
+		passing.Mark(&f) // evictions that recur are workload-evicted
+	}
 	return []report.Finding{f}
+}
+
+// isBeingReplaced reports whether a pod terminates on time, and has a controller that creates another.
+func isBeingReplaced(c *facts.Pod) bool {
+	deadline := c.Object.DeletionTimestamp
+	if deadline == nil || metav1.GetControllerOfNoCopy(c.Object) == nil {
+		return false
+	}
+	return c.At.Sub(deadline.Time) < passing.PodCleanup
 }
 
 // evictingTaints lists the node's NoExecute taints.

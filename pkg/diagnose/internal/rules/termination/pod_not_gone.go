@@ -20,6 +20,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/exits"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -29,9 +30,8 @@ func init() { podRule(podNotGone, report.PodNotGone) }
 
 // podNotGone reports a pod that still exists after its deletionTimestamp, which is the end of its grace period.
 func podNotGone(c *facts.Pod) []report.Finding {
-	const cleanupTime = time.Minute // for the kubelet to clean up after the last container
 	since := c.Object.DeletionTimestamp
-	if since == nil || c.At.Sub(since.Time) < cleanupTime {
+	if since == nil || c.At.Sub(since.Time) < passing.PodCleanup {
 		return nil
 	}
 	if unreachableCondition(c) != nil && len(podDisrupted(c)) > 0 { // pod-disrupted reports the unreachable node
