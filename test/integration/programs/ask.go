@@ -32,8 +32,8 @@ const (
 // A report is the part of the plugin's JSON that the loop acts on. No sentence is read, except for the name and the place of a setting.
 type report struct {
 	Answer struct {
-		State, Code, Reason, Confidence, CauseConfidence string
-		Fix                                              fix
+		State, Role, Code, Reason, Confidence, CauseConfidence string
+		Fix                                                    fix
 	}
 	Findings []struct {
 		Code, Reason, Severity string

@@ -30,6 +30,7 @@ var (
 	via         = flag.Bool("via", false, "let the plugin read the node through a privileged pod, which is faster than a debug pod for each question")
 	hold        = flag.Bool("hold", false, "only boot the node with the images, print the path of its kubeconfig, and wait for an interrupt")
 	demo        = flag.String("demo", "", "instead of running incidents, record demo/shop and demo/shop-fixed into this directory")
+	phases      = flag.Bool("phases", false, "instead of running incidents, ask about an exporter, a crash loop and a slow start at 10 phases of their cycles")
 	attach      = flag.String("kubeconfig", "", "use the node of a run with -hold")
 )
 
@@ -57,6 +58,8 @@ func run(ctx context.Context) error {
 	}
 	if *demo != "" {
 		chosen = shop
+	} else if *phases {
+		chosen = cycleIncidents()
 	}
 	l, err := openLab(ctx)
 	if err != nil {
@@ -73,6 +76,9 @@ func run(ctx context.Context) error {
 	}
 	if *demo != "" {
 		return l.recordDemo(ctx, *demo)
+	}
+	if *phases {
+		return l.askPhases(ctx)
 	}
 	return score(runAll(ctx, l, chosen))
 }

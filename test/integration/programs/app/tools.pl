@@ -50,4 +50,40 @@ sub serve {
     }
 }
 
+# Uses that many CPU seconds, and returns false if the deadline comes first.
+sub compute {
+    my ($done, $deadline) = (clock() + $_[0], $_[1]);
+    while (clock() < $done) {
+        return 0 if $deadline && time > $deadline;
+        my $sum;
+        $sum += $_ for 1 .. 200;
+    }
+    return 1;
+}
+
+# Answers a scrape every that many seconds, and wakes twice a second in between.
+sub export {
+    for (my $next = time + $_[0];; $next += $_[0]) {
+        compute(0.5);
+        print "scraped\n";
+        sleep 0.5 while time < $next;
+    }
+}
+
+# Gives up unless it has warmed up within that many seconds.
+sub deadline {
+    compute(10, time + $_[0]) or print("warm-up timed out\n"), exit 1;
+    print "steady\n";
+    sleep 10**8;
+}
+
+# Listens after that many CPU seconds.
+sub start {
+    compute($_[0]);
+    socket(my $server, AF_INET, SOCK_STREAM, 0);
+    bind($server, sockaddr_in(8080, INADDR_ANY)) && listen($server, 1000) or die $!;
+    print "steady\n";
+    close $_ while accept($_, $server);
+}
+
 &{$ARGV[0]}($ARGV[1]);
