@@ -113,6 +113,7 @@ func (o *topOptions) live(ctx context.Context, q topQuery) error {
 	if o.watch.on {
 		return o.watchSource(ctx, q, read, time.After)
 	}
+	collectEarly(150) // little is kept yet, so the peak comes later
 	reading, err := read(ctx)
 	if err != nil {
 		return err

@@ -1,7 +1,6 @@
 package collect
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -10,7 +9,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
-	"github.com/noderes/kubectl-noderes/pkg/collect/nodepod"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -35,7 +33,7 @@ func (c *collector) list(ctx context.Context, resource, path string, query url.V
 	items := map[string]item{}
 	total := 0
 	take, accept := func(l listed) (string, json.RawMessage, error) {
-		if resource == "pods" && bytes.Contains(l.data, []byte(nodepod.RunID)) && isNodePod(l.data) { // a neighbour loses the annotation that shows it
+		if resource == "pods" && isNodePod(l.data) { // a neighbour loses the annotation that shows it
 			return "", nil, nil
 		}
 		object, key, err := redact(l.data, resource, as)

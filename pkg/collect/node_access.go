@@ -1,6 +1,7 @@
 package collect
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -202,6 +203,9 @@ func startsNoPod(object []byte) error {
 // isNodePod says whether an object of a list of pods is a node pod, of this run
 // or of another: none is a part of what is to be explained.
 func isNodePod(object json.RawMessage) bool {
+	if !bytes.Contains(object, []byte(nodepod.RunID)) {
+		return false
+	}
 	var pod struct {
 		Metadata struct {
 			Labels map[string]string `json:"labels"`

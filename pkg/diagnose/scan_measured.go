@@ -1,6 +1,7 @@
 package diagnose
 
 import (
+	"cmp"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
@@ -110,7 +111,10 @@ func (c *scanner) withEvidence(pods map[string]*corev1.Pod) ([]*corev1.Pod, map[
 			names = append(names, name)
 		}
 	}
-	slices.Sort(names)
+	// By node, because the rules read a node's files once for all of its pods.
+	slices.SortFunc(names, func(a, b string) int {
+		return cmp.Or(cmp.Compare(pods[a].Spec.NodeName, pods[b].Spec.NodeName), cmp.Compare(a, b))
+	})
 	seen := 0
 	names = slices.DeleteFunc(names, func(name string) bool {
 		if !quiet[name] || failed[name] || pods[name].Status.Reason != "" {
@@ -119,6 +123,7 @@ func (c *scanner) withEvidence(pods map[string]*corev1.Pod) ([]*corev1.Pod, map[
 		seen++
 		return seen > maxQuietPods
 	})
+	slices.Sort(names)
 	if seen > maxQuietPods {
 		c.gaps.AddText(podsFile, check.Plural(seen-maxQuietPods, "pod")+" with unremarkable CPU and memory figures were judged by those figures alone",
 			"their placement and configuration", "a narrower selection: -n or -l")

@@ -58,11 +58,10 @@ type kubeletUse struct {
 // shown as this one's.
 func (n *tableNode) readUse(known Usage) kubeletUse {
 	var use kubeletUse
-	if _, err := n.Files.File("metrics-cadvisor.txt"); err == nil {
+	if data, err := n.Files.File("metrics-cadvisor.txt"); err == nil {
 		if use.reading = known[n.Name]; use.reading == nil {
-			if told, ok := toldUsage(n.Snap, n.Name); ok {
-				use.reading = kubeletstats.Reading(nil).After(told)
-			}
+			counters, _ := kubeletstats.Read(string(data)) // what can be read of it
+			use.reading = kubeletstats.Reading(nil).After(counters)
 		}
 	} else if n.Name != "" {
 		n.Gaps.AddError("nodes/"+n.Name+"/metrics-cadvisor.txt", err, "CPU time, throttling and memory of the containers", facts.KubeletFix(err, "/metrics/cadvisor"))

@@ -158,6 +158,9 @@ func (l *life) step(ctx context.Context, t *testing.T) string {
 		l.patch(ctx, t, nodes, l.draining, `{"spec":{"unschedulable":true}}`)
 		return "drain"
 	case 9:
+		if l.steps > cycle { // replacing every node each 5 minutes would be high turnover
+			break
+		}
 		l.patch(ctx, t, nodePools, healthyPool, fmt.Sprintf(`{"spec":{"template":{"metadata":{"labels":{"revision":"%d"}}}}}`, l.steps))
 		return "drift"
 	}

@@ -27,16 +27,16 @@ import (
 )
 
 const (
-	mostTime   = 1.5 // times the CPU time of the client that only lists
-	mostMemory = 150 // MB, for each 1,000 nodes: a table has a row for each pod
+	mostTime   = 1.25 // times the CPU time of the client that only lists
+	mostMemory = 150  // MB, for each 1,000 nodes: a table has a row for each pod
 	// fixed is what up to 50 kubelets take that a command asks, however large the cluster is: in one of fewer than large nodes it is
 	// more than the list.
-	fixed = 4 * time.Second
+	fixed = 3 * time.Second
 	// smallSlack, in bytes, is allowed in such a cluster too. There, most of the lister's memory is mapped pages of its executable, and
 	// its peak varies between 49 and 58 MB.
 	smallSlack = 10e6
 	large      = 1000
-	limit      = 20 * time.Minute
+	limit      = 20 * time.Minute // for each 1,000 nodes
 )
 
 func main() {
@@ -98,7 +98,7 @@ func measure(nodes, pods, runs int) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	ctx, cancel := context.WithTimeout(context.Background(), limit*time.Duration(max(1, nodes/large)))
 	defer cancel()
 	begin := time.Now()
 	p, err := plane.StartStill(ctx, programs)

@@ -41,6 +41,9 @@ const (
 	// NewJob: a Job's pod blocks disruption. A Job has no default deadline, so it gets that of a rollout.
 	NewJob = Rollout
 
+	// Timer: the longest consolidateAfter that is only a pause after a rollout. Karpenter's own example has it.
+	Timer = time.Minute
+
 	// Drain: a node is cordoned or chosen for disruption. Cluster Autoscaler's --max-graceful-termination-sec.
 	Drain = 10 * time.Minute
 	// Reboot: a node is drained and restarted. Karpenter replaces it if it is not back after 20 minutes.

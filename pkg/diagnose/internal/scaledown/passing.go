@@ -29,8 +29,8 @@ func (c *Cluster) Launching(n *disruption.Node) bool {
 	switch {
 	case n.NodeClaim == nil, n.NodeClaim.DeletionTimestamp != nil:
 		return false
-	case n.Node == nil:
-		return !n.NodeClaim.IsTrue(karpenter.ConditionRegistered) && c.IsPassing(passing.Join, n.NodeClaim.CreationTimestamp.Time)
+	case n.Node == nil: // it may have registered after the Nodes were listed
+		return !n.NodeClaim.IsTrue(karpenter.ConditionInitialized) && c.IsPassing(passing.Join, n.NodeClaim.CreationTimestamp.Time)
 	}
 	return !n.Initialized() && c.IsPassing(passing.NodeStart, n.Node.CreationTimestamp.Time)
 }

@@ -88,3 +88,18 @@ func TestEventHasItsAgeUnlessContradicted(t *testing.T) {
 		t.Errorf("status %q, want the annotation and its age", status)
 	}
 }
+
+// Nodes and NodeClaims are two lists, and a node can register between them.
+func TestNodeThatRegisteredMeanwhileIsLaunching(t *testing.T) {
+	w := one().node("a", "new", func(_ *corev1.Node, c *karpenter.NodeClaim) {
+		c.CreationTimestamp = metav1.NewTime(now.Add(-30 * time.Second))
+		c.Status.Conditions = []metav1.Condition{{Type: karpenter.ConditionLaunched, Status: metav1.ConditionTrue}, {Type: karpenter.ConditionRegistered, Status: metav1.ConditionTrue}}
+	})
+	w.Nodes = w.Nodes[:len(w.Nodes)-1]
+	w.event("Node", "x", "DisruptionBlocked", "Not all pods would schedule, shop/p => would schedule against uninitialized nodeclaim/"+w.Claims[len(w.Claims)-1].Name, 10*time.Second)
+	for _, f := range explainX(t, w).Findings {
+		if f.Reason == "PodWouldNotSchedule" {
+			t.Errorf("%s: %s", f.Code, f.Summary)
+		}
+	}
+}

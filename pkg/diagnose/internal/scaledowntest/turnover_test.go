@@ -229,21 +229,30 @@ func TestTurnoverWithholdsFixes(t *testing.T) {
 }
 
 func TestWorkloadEvicted(t *testing.T) {
-	evicted := func(component, reason, message string, pods ...string) *world {
+	evictedEvery := func(interval int, component, reason, message string, pods ...string) *world {
 		w := steady(1)
 		w.Pods[0].Labels["pod-template-hash"], w.Pods[0].OwnerReferences[0].Name = "5d8f", "web-5d8f"
 		w.Deployments = append(w.Deployments, newDeployment("web"))
 		w.Deployments[0].Spec.Replicas = new(int32(2))
 		for i, pod := range pods {
-			e := &w.event("Pod", pod, reason, message, minutes(i+1)).Events[i]
+			e := &w.event("Pod", pod, reason, message, minutes(interval*(i+1))).Events[i]
 			e.Namespace, e.InvolvedObject.Namespace, e.Source.Component = "shop", "shop", component
 		}
 		return w
 	}
+	evicted := func(component, reason, message string, pods ...string) *world {
+		return evictedEvery(4, component, reason, message, pods...)
+	}
+	twice := []string{"web-5d8f-bbbbb", "web-5d8f-ccccc", "web-5d8f-ddddd", "web-5d8f-fffff"}
+	scaledSince := evicted("karpenter", "Evicted", "Evicted pod: Underutilized", twice...)
+	scaledSince.files["cluster/horizontalpodautoscalers.json"] = `{"kind":"List","items":[{"metadata":{"name":"web","namespace":"shop"},
+		"spec":{"scaleTargetRef":{"apiVersion":"apps/v1","kind":"Deployment","name":"web"},"maxReplicas":9},"status":{"lastScaleTime":"2026-07-14T08:55:00Z"}}]}`
 	for _, c := range []struct {
 		world *world
 		want  string
 	}{
+		{evictedEvery(1, "karpenter", "Evicted", "Evicted pod: Drifted", twice...), "Drifted info"},
+		{scaledSince, "Underutilized info"},
 		{evicted("karpenter", "Evicted", "Evicted pod: Drifted", "web-5d8f-bbbbb", "web-5d8f-ccccc", "web-77c9-ddddd"), "Drifted info"},
 		{evicted("karpenter", "Evicted", "Evicted pod: Forceful Termination", "web-5d8f-bbbbb"), "Deleted info"},
 		{evicted("cluster-autoscaler", "ScaleDown", "deleting pod for node scale down", "web-5d8f-bbbbb", "web-5d8f-ccccc", "web-5d8f-ddddd", "web-5d8f-fffff"), "ScaleDown warning"},

@@ -236,14 +236,14 @@ func TestVerdict(t *testing.T) {
 		{name: "emptiness has its own rounds", world: altered(late(), func(w *world) { w.Pods = w.Pods[1:] }), want: []string{removable}},
 
 		{name: "destinations inside their own clock", world: altered(room(), func(w *world) { quietFor(20*time.Second)(nil, &w.Claims[1]) }), want: []string{destination},
-			has: details{Values: []string{"1", "y 2026-07-14T09:00:10Z", "10s"}, Edits: []string{"disruption.consolidateAfter=20s"}}, wording: bundletest.InSummary},
+			has: details{Values: []string{"1", "y 2026-07-14T09:00:10Z", "10s"}}, hasNot: details{Commands: []string{"patch"}}, wording: bundletest.InSummary},
 		{name: "of two pools", world: altered(newWorld().pool("a").pool("b").node("a", "x", minute).node("a", "y", quietFor(20*time.Second)).node("b", "z", quietFor(20*time.Second)).
 			pod("x", "p", cpus("2")).pod("x", "q", cpus("2")).pod("y", "r", cpus("2")).pod("z", "s", cpus("2")), func(*world) {}), want: []string{destination},
 			has: details{Values: []string{"2", "y 2026-07-14T09:00:10Z z"}}, hasNot: details{Commands: []string{"patch"}}, wording: bundletest.InSummary},
 		{name: "quiet for no time", world: altered(room(), func(w *world) { quietFor(0)(nil, &w.Claims[1]) }), want: []string{destination}, hasNot: details{Commands: []string{"patch"}}},
-		{name: "of one pool, the shorter", world: newWorld().pool("a").node("a", "x", minute).node("a", "y", quietFor(20*time.Second)).node("a", "z", quietFor(15*time.Second)).
+		{name: "of one pool, the shorter", world: newWorld().pool("a", consolidateAfter(2*time.Minute)).node("a", "x", quietFor(3*time.Minute)).node("a", "y", quietFor(110*time.Second)).node("a", "z", quietFor(105*time.Second)).
 			pod("x", "p", cpus("2")).pod("x", "q", cpus("2")).pod("y", "r", cpus("2")).pod("z", "s", cpus("2")), want: []string{destination},
-			has: details{Values: []string{"10s 15s"}, Edits: []string{"disruption.consolidateAfter=15s"}}},
+			has: details{Values: []string{"10s 15s"}, Edits: []string{"disruption.consolidateAfter=105s"}}},
 		{name: "before 1.14", world: altered(room(), func(w *world) { quietFor(20*time.Second)(nil, &w.Claims[1]) }), o: diagnose.RemovalOptions{KarpenterVersion: "1.13.0"}, want: []string{removable}},
 		{name: "while its own clock runs longer", world: altered(room(), func(w *world) {
 			quietFor(20*time.Second)(nil, &w.Claims[1])

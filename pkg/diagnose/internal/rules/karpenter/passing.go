@@ -27,7 +27,13 @@ func (n *nodeCase) markPassing(found []report.Finding) []report.Finding {
 			}
 		case report.ConsolidateAfterRunning:
 			// The rule suggests a change only for a timer that keeps being reset.
-			f.Passing = len(f.Remedies) == 0 || f.Reason == "DebugPod"
+			// A short one runs on every node after a rollout, so only known resets make it last.
+			noResetsKnown := len(f.Remedies) > 0 && len(f.Remedies[0].Steps) == 0 && n.hasShortTimer()
+			f.Passing = len(f.Remedies) == 0 || f.Reason == "DebugPod" || noResetsKnown
+		case report.DestinationConsolidateAfter:
+			if !slices.ContainsFunc(n.need().waitsFor, func(to *disruption.Node) bool { return !n.nodeOf(to).hasShortTimer() }) {
+				passing.Wait(f, "Wait: those nodes accept pods once their consolidateAfter has elapsed.")
+			}
 		case report.NodeNominated:
 			f.Passing = f.Reason == ""
 		case report.AlreadyDisrupting:
@@ -35,6 +41,10 @@ func (n *nodeCase) markPassing(found []report.Finding) []report.Finding {
 		}
 	}
 	return found
+}
+
+func (n *nodeCase) hasShortTimer() bool {
+	return n.pool.Object.Disruption().ConsolidateAfter.Duration <= passing.Timer
 }
 
 // onlyNewJobs reports whether every pod with do-not-disrupt belongs to a new Job.
@@ -47,6 +57,11 @@ func (n *nodeCase) onlyNewJobs() bool {
 
 // blamesLaunch reports whether Karpenter's message is about a simulation that failed only for a node that was starting then.
 func (c *Cluster) blamesLaunch(message string) bool {
-	stuck := func(n *disruption.Node) bool { return n.Managed() && !n.Initialized() && !c.Launching(n) }
+	stuck := func(n *disruption.Node) bool {
+		if !n.Managed() || n.Initialized() || c.Launching(n) {
+			return false
+		}
+		return containsFold(message, n.NodeClaim.Name) || containsFold(message, n.Name())
+	}
 	return containsFold(message, "would schedule against") && c.NodesErr == nil && !slices.ContainsFunc(c.Nodes, stuck)
 }

@@ -11,8 +11,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown/turnover"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/internal/objectref"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -51,11 +53,24 @@ func workloadEvicted(c *facts.Pod) []report.Finding {
 				Steps: change.Plugin("explain", "nodepool", pool)})
 		}
 	}
-	// Evictions are routine until they hit each replica twice. A rollout of nodes hits each once.
-	if replicas, known := c.Replicas(); !known || len(evictions) < max(turnover.LeastLoops, 2*replicas) {
+	if !keepsBeingEvicted(c, ref, times) {
 		f.Severity, f.Remedies = report.Info, nil
 	}
 	return []report.Finding{f}
+}
+
+// keepsBeingEvicted reports whether evictions have hit each replica twice, and outlast a rollout of nodes, which hits each once.
+func keepsBeingEvicted(c *facts.Pod, of workload.Ref, times []time.Time) bool {
+	// Before an HPA's last change, the workload had another number of replicas.
+	hpa := facts.HPAOf(c.Snap, objectref.Object{Kind: of.Kind.Kind, Namespace: c.Object.Namespace, Name: of.Name})
+	if hpa != nil && hpa.Status.LastScaleTime != nil {
+		times = slices.DeleteFunc(slices.Clone(times), hpa.Status.LastScaleTime.After)
+	}
+	replicas, known := c.Replicas()
+	if !known || len(times) < max(turnover.LeastLoops, 2*replicas) {
+		return false
+	}
+	return times[len(times)-1].Sub(times[0]) >= passing.Rollout
 }
 
 // earlierEvictions returns the evictions of the workload's other pods, matched by name.

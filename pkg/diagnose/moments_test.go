@@ -1,0 +1,68 @@
+package diagnose
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
+)
+
+// TestMoments asks about rounds that `make soak MOMENTS=DIRECTORY` saved. The NodePool general and its pods are healthy.
+func TestMoments(t *testing.T) {
+	files, err := filepath.Glob("testdata/moments/*.tar.gz")
+	if err != nil || len(files) == 0 {
+		t.Fatalf("no moments: %v", err)
+	}
+	for _, file := range files {
+		t.Run(filepath.Base(file), func(t *testing.T) {
+			s := bundletest.OpenTestBundle(t, file)
+			for pool, want := range map[string]report.Code{"ledger": report.PDBBlocks, "frozen": report.BudgetZeroAlways, "pinned": report.PodDoNotDisrupt} {
+				if r, err := NodePool(s, pool, Options{}); err != nil || r.Answer.Code != want {
+					t.Errorf("NodePool %s: %+v, %v; want %s", pool, r.Answer, err, want)
+				}
+			}
+			for _, f := range findingsAboutHealthy(t, s) {
+				if f.Severity != report.Info {
+					t.Errorf("%s %s: %s", f.Severity, f.Code, f.Summary)
+				}
+				if f.Code == report.DestinationConsolidateAfter && !f.Passing {
+					t.Errorf("a timer of 30 s is a lasting cause: %s", f.Summary)
+				}
+			}
+		})
+	}
+}
+
+func findingsAboutHealthy(t *testing.T, s *snapshot.Snapshot) (found []report.Finding) {
+	t.Helper()
+	add := func(r report.Report, err error) {
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, f := range r.Findings {
+			name, _, _ := strings.Cut(strings.TrimPrefix(f.Subject.Name, "kwok-"), "-")
+			if name == "general" || name == "web" || name == "api" {
+				found = append(found, f)
+			}
+		}
+	}
+	add(NodePool(s, "general", Options{}))
+	add(Scan(s, Scope{Pods: &workload.Selection{}, Nodes: true}, Options{}))
+	pods, err := s.Pods()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i := range pods {
+		if pods[i].Labels["app"] == "api" {
+			add(Pod(s, pods[i].Namespace, pods[i].Name, Options{}))
+		}
+	}
+	if len(found) == 0 {
+		t.Fatal("no finding, not even an info")
+	}
+	return found
+}
