@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -32,6 +33,8 @@ const (
 	refutedWithin = time.Minute
 	// leastLeading is the share of the answers about its subject that a fault has to lead.
 	leastLeading = 0.98
+	// answersPerMinute is the least that a run has to collect.
+	answersPerMinute = 25
 )
 
 // A fault is planted once and lasts. Its code has to lead the answer about its subject.
@@ -123,6 +126,9 @@ func TestSoak(t *testing.T) {
 		t.Log(sc)
 	}
 	sc := scores[0]
+	if float64(sc.answers) < answersPerMinute*soakFor.Minutes() {
+		t.Errorf("only %d answers: the host is too slow", sc.answers)
+	}
 	if sc.wrong > 0 {
 		t.Errorf("%d of %d answers are wrong", sc.wrong, sc.answers)
 	}
@@ -193,6 +199,8 @@ func (s *soak) askAll(ctx context.Context, t *testing.T, scores []*score) {
 	if len(healthy) > 0 {
 		someNodes = append(someNodes, healthy[s.round%len(healthy)])
 	}
+	var replies []*reply
+	var asking sync.WaitGroup
 	for _, question := range [][]string{
 		{"scan", "-A"},
 		{"explain", "nodepool", healthyPool, pdbPool, frozenPool},
@@ -201,8 +209,17 @@ func (s *soak) askAll(ctx context.Context, t *testing.T, scores []*score) {
 		{"explain", "deploy", []string{"leaks", "typo"}[s.round%2]},
 	} {
 		for _, sc := range scores {
-			s.judge(ctx, t, sc, question, pinned)
+			r := &reply{score: sc, question: question}
+			replies = append(replies, r)
+			asking.Go(func() { // no debug pods: kwok cannot run them
+				r.out, r.errs, r.err = plane.Noderes(ctx, sc.plugin, s.Dir(), s.kubeconfig, slices.Concat(question, []string{"--access=api", "--timeout=2m", "-o", "json"})...)
+			})
 		}
+	}
+	asking.Wait()
+	s.observe(ctx, t)
+	for _, r := range replies {
+		s.judge(ctx, t, r, pinned)
 	}
 	if *moments != "" {
 		file := filepath.Join(*moments, fmt.Sprintf("%03d.tar.gz", s.round))
@@ -212,10 +229,17 @@ func (s *soak) askAll(ctx context.Context, t *testing.T, scores []*score) {
 	}
 }
 
-func (s *soak) judge(ctx context.Context, t *testing.T, sc *score, question []string, pinned string) {
+// A reply is the output of one command.
+type reply struct {
+	score     *score
+	question  []string
+	out, errs []byte
+	err       error
+}
+
+func (s *soak) judge(ctx context.Context, t *testing.T, got *reply, pinned string) {
 	t.Helper()
-	// No debug pods: kwok cannot run them.
-	out, errs, err := plane.Noderes(ctx, sc.plugin, s.Dir(), s.kubeconfig, slices.Concat(question, []string{"--access=api", "--timeout=2m", "-o", "json"})...)
+	sc, question, out, err := got.score, got.question, got.out, got.err
 	var list struct {
 		soakReport
 		Items []soakReport
@@ -226,14 +250,13 @@ func (s *soak) judge(ctx context.Context, t *testing.T, sc *score, question []st
 	if err != nil {
 		if removed := question[1] == "node" && !slices.Contains(s.observe(ctx, t), question[len(question)-1]); !removed {
 			sc.answers++
-			s.wrong(t, sc, out, map[string]string{"error": fmt.Sprintf("%v: %v: %s", question, err, errs)})
+			s.wrong(t, sc, out, map[string]string{"error": fmt.Sprintf("%v: %v: %s", question, err, got.errs)})
 		}
 		return
 	}
 	if list.Items == nil {
 		list.Items = []soakReport{list.soakReport}
 	}
-	s.observe(ctx, t)
 	for _, r := range list.Items {
 		sc.answers++
 		s.wrong(t, sc, out, s.falseAlarms(r))
