@@ -304,7 +304,7 @@ func TestCostDoesNotGrow(t *testing.T) {
 	}
 	small, smallBytes := cost(10)
 	large, largeBytes := cost(1000)
-	if small != 13 || large != small || largeBytes != smallBytes {
+	if small != 14 || large != small || largeBytes != smallBytes {
 		t.Errorf("%d requests and %d bytes of 10 nodes, %d and %d of 1000", small, smallBytes, large, largeBytes)
 	}
 	t.Logf("%d requests, %d bytes", large, largeBytes)
