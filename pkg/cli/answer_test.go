@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -121,13 +122,33 @@ func oneScreen(r report.Report, text string) []string {
 	if r.Answer != nil && r.Answer.Fix != nil || r.Kind == report.BudgetReport || r.Kind == report.PlanReport {
 		most = max(most, mostLines(2))
 	}
-	if len(lines) > most {
+	if hasFix := r.Answer != nil && r.Answer.Fix != nil; hasFix && len(lines) > most {
+		wrong = append(wrong, scrollFaults(text)...)
+	} else if len(lines) > most {
 		wrong = append(wrong, fmt.Sprintf("%d lines for %d causes, at most %d", len(lines), causes, most))
 	}
 	for _, line := range lines {
 		if lipgloss.Width(line) > 80 && strings.Contains(strings.TrimSpace(line), " ") && !strings.Contains(line, "'") {
 			wrong = append(wrong, "wider than 80 cells: "+line)
 		}
+	}
+	return wrong
+}
+
+// fixBlock matches an answer's fix, from its label to the next blank line.
+var fixBlock = regexp.MustCompile(`(?m)^  Fix  .*\n(.+\n)*`)
+
+// scrollFaults checks an answer that does not fit. Only its fix, which is never cut, may make it scroll, and by at most one screen.
+func scrollFaults(text string) (wrong []string) {
+	if strings.Contains(text, "\nAlso: ") {
+		wrong = append(wrong, "scrolls, but shows a further cause")
+	}
+	rest := strings.ReplaceAll(fixBlock.ReplaceAllString(text, ""), "\n\n\n", "\n")
+	if n := strings.Count(strings.ReplaceAll(rest, "\n\n", "\n"), "\n"); n > mostLines(1) {
+		wrong = append(wrong, fmt.Sprintf("scrolls, with %d lines beside the fix", n))
+	}
+	if n := strings.Count(text, "\n"); n > 2*mostLines(2) {
+		wrong = append(wrong, fmt.Sprintf("%d lines are more than two screens", n))
 	}
 	return wrong
 }

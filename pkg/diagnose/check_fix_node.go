@@ -124,7 +124,7 @@ func (r *Removal) nodeEffect(after *Removal, name string, f report.Finding, foun
 		return
 	default:
 		if open {
-			out.Detail += " Whether the node is then removed is not known."
+			out.Detail += " The data are not enough to simulate where the node's pods would go."
 		}
 		return
 	}

@@ -7,6 +7,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
@@ -34,6 +35,9 @@ func Placement(s *snapshot.Snapshot, name string, o Options) (report.Report, err
 	q.Describe = func(_ []report.Finding, _ int, d *check.Draft) {
 		describePlacement(n, d)
 		describeVersion(n, d)
+		if !n.Snap.Unnamed() {
+			d.Again = change.Plugin("placement", n.Name)
+		}
 	}
 	findings, answer := q.Answer()
 	return report.Report{

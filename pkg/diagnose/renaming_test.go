@@ -11,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
+	"github.com/noderes/kubectl-noderes/pkg/internal/program"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
@@ -19,7 +20,8 @@ import (
 var misleading = []string{"reclaimable", "volume", "secret", "timeout", "affinity", "taint", "port", "forbidden", "memory", "unready", "denied", "quota", "whatif", "notfound"}
 
 // renamable are the names in a snapshot that carry no meaning: of its users' pods, PDBs, taints and images.
-func renamable(s *snapshot.Snapshot) (names []string) {
+// The end of a known program's image does carry meaning, so those are listed apart.
+func renamable(s *snapshot.Snapshot) (names, programImages []string) {
 	add := func(name string) {
 		// A name without a dash, digit or slash is often a plain word too, which a textual renaming would hit.
 		if strings.ContainsAny(name, "-/0123456789") && len(name) > 4 && !slices.Contains(names, name) {
@@ -35,7 +37,13 @@ func renamable(s *snapshot.Snapshot) (names []string) {
 			add(p.Name)
 		}
 		for _, k := range p.Spec.Containers {
-			if repository, _, _ := strings.Cut(k.Image, ":"); strings.Contains(repository, "example") {
+			repository, _, _ := strings.Cut(k.Image, ":")
+			row, known := program.OfImage(k.Image)
+			switch {
+			case !strings.Contains(repository, "example"), slices.Contains(programImages, repository):
+			case known && row.HasImage(k.Image):
+				programImages = append(programImages, repository)
+			default:
 				add(repository)
 			}
 		}
@@ -57,7 +65,7 @@ func renamable(s *snapshot.Snapshot) (names []string) {
 			}
 		}
 	}
-	return names
+	return names, programImages
 }
 
 // causesOf lists what renaming must keep: the answer, and each finding's code, reason and kinds of fix.
@@ -82,9 +90,9 @@ func TestSweepRenamingChangesNoReasonAndNoKindOfFix(t *testing.T) {
 	random := rand.New(rand.NewPCG(*seed, 1))
 	compared := 0
 	for _, b := range allRecorded() {
-		names := renamable(b.s)
+		names, programImages := renamable(b.s)
 		files, err := bundletest.ArchiveFiles(b.name)
-		if len(names) == 0 || err != nil || len(files) > 200 {
+		if len(names)+len(programImages) == 0 || err != nil || len(files) > 200 {
 			continue
 		}
 		// A suffix keeps the order of names, and the prefixes by which an image names its runtime.
@@ -95,6 +103,9 @@ func TestSweepRenamingChangesNoReasonAndNoKindOfFix(t *testing.T) {
 		}
 		re := regexp.MustCompile(`(^|[^\w.-])(` + strings.Join(quoted, "|") + `)($|[^\w/-])`)
 		rename := func(text string) string {
+			for _, image := range programImages { // these move to another registry
+				text = strings.ReplaceAll(text, `"`+image, `"mirror`+suffix+".example/"+image)
+			}
 			if !slices.ContainsFunc(names, func(name string) bool { return strings.Contains(text, name) }) {
 				return text
 			}

@@ -85,9 +85,9 @@ func (s statusReasons) reconciled(f report.Finding) string {
 	case f.Harm <= restarts, stateUnseen:
 		return ""
 	case f.Harm == restarts+1 && !k.Running():
-		return " and one pending"
+		return ", waiting for the next"
 	}
-	return " (not every kill restarts it)"
+	return " (some kills caused none)"
 }
 
 // line is the Status line: every reason but the one that is shown as the title, the exit code and the restarts.

@@ -217,6 +217,7 @@ func watchQuestion(s *snapshot.Snapshot, c *facts.Pod, q check.Question, v *watc
 	q.Tiers = watchTiers
 	q.Describe = func(_ []report.Finding, _ int, d *check.Draft) {
 		v.Describe(d)
+		d.Again = v.Command()
 		if c != nil && d.Severity != report.Info {
 			d.Status = statusOf(c, d.Subject.Container).line("")
 		}

@@ -57,6 +57,8 @@ type layout struct {
 	context, poolMaps, poolCauses bool
 	// terse cuts each missing source to one line.
 	terse bool
+	// noNotes and noMaps drop the figures that are only remarks or pictures.
+	noNotes, noMaps bool
 }
 
 // layouts go from the whole answer to the shortest. None drops what the fix rests on: figures, changes, steps, warnings and Verify.
@@ -70,17 +72,40 @@ var layouts = []layout{
 	{causes: 1, terse: true},
 }
 
+// lastResorts are used without blank lines, and only if the answer then fits.
+var lastResorts = []layout{
+	{causes: 1, terse: true},
+	{causes: 1, terse: true, noNotes: true},
+	{causes: 1, terse: true, noNotes: true, noMaps: true},
+}
+
+func (p *page) height() int { return max(p.style.Height, screenLines) }
+
 // fitted is the answer in the first layout that fits the screen. If none does, the screen scrolls.
 func (p *page) fitted(r report.Report, others []report.Metadata) (text string) {
-	height := max(p.style.Height, screenLines)
-	for _, l := range layouts {
+	height := p.height()
+	if r.Kind == report.BudgetReport {
+		if table := p.rows(p.out.String()); table < height/2 { // a short table shares the screen with the answer
+			height -= table
+		}
+	}
+	in := func(l layout) string {
 		q := page{style: p.style, palette: p.palette}
 		q.answerWith(r, others, l)
-		if text = q.out.String(); p.style.Width < answerWidth || p.rows(text) <= height {
+		return q.out.String()
+	}
+	for _, l := range layouts {
+		if text = in(l); p.style.Width < answerWidth || p.rows(text) <= height {
 			return text
 		}
 	}
-	return withoutBlankLines(text, p.rows(text)-height)
+	for _, l := range lastResorts {
+		short := in(l)
+		if short = withoutBlankLines(short, p.rows(short)-height); p.rows(short) <= height {
+			return short
+		}
+	}
+	return text
 }
 
 // withoutBlankLines removes the last n blank lines. If there are fewer, the text cannot fit anyway and keeps them all.
@@ -97,6 +122,8 @@ func withoutBlankLines(text string, n int) string {
 
 func isStrip(f report.Figure) bool { return f.Marks != "" }
 
+func isNote(f report.Figure) bool { return f.Name == "note" }
+
 // rows counts the rows that a text takes on the terminal, which wraps the words of a command that are too long for a line.
 func (p *page) rows(text string) (rows int) {
 	for line := range strings.Lines(text) {
@@ -107,7 +134,10 @@ func (p *page) rows(text string) (rows int) {
 
 func (p *page) answerWith(r report.Report, others []report.Metadata, l layout) {
 	a := *r.Answer
-	if r.Pool != nil && !l.poolMaps { // all of them, because half a map misleads
+	if l.noNotes {
+		a.Figures = slices.DeleteFunc(slices.Clone(a.Figures), isNote)
+	}
+	if l.noMaps || (r.Pool != nil && !l.poolMaps) { // all of them, because half a map misleads
 		a.Figures = slices.DeleteFunc(slices.Clone(a.Figures), isStrip)
 	}
 	p.headline(a.Heading(), a.Subject, a.Headline, leadSeverity(r))

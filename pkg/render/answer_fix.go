@@ -26,7 +26,7 @@ func FixLabel(f report.Fix, state string) string {
 // VerifyText introduces the command that verifies a fix.
 func VerifyText(f report.Fix) string {
 	if f.Guessed {
-		return "The size is a guess. This measures the need and replaces it:"
+		return "The size is a guess. Run this afterwards to get a measured one:"
 	}
 	return "Afterwards, run:"
 }
@@ -63,18 +63,20 @@ type ShownStep struct{ Label, Text, Command, YAML string }
 
 const runText = "Run:"
 
-// StepsOf numbers the steps of a fix and marks the manual ones. Commands that do the whole fix are one step.
+// StepsOf numbers the steps of a fix and marks those without a command as manual. Commands that do the whole fix are one step.
 func StepsOf(f report.Fix) []ShownStep {
 	switch {
 	case len(f.Steps) == 0:
 		return []ShownStep{{Command: f.Command, YAML: f.YAML}}
+	case len(f.Steps) == 1 && f.Steps[0].Command != "":
+		return []ShownStep{{"First", f.Steps[0].Manual, f.Steps[0].Command, f.Steps[0].YAML}}
 	case len(f.Steps) == 1:
 		return []ShownStep{{"By hand", f.Steps[0].Manual, f.Steps[0].Command, f.Steps[0].YAML}}
 	}
 	var out []ShownStep
 	for i, step := range f.Steps {
-		text := runText
-		if step.Manual != "" {
+		text := cmp.Or(step.Manual, runText)
+		if step.Command == "" {
 			text = "By hand: " + step.Manual
 		}
 		out = append(out, ShownStep{fmt.Sprint("Step ", i+1), text, step.Command, step.YAML})
@@ -91,8 +93,25 @@ func (p *page) steps(steps []ShownStep) {
 		}
 		p.labelled(2, step.Label, labelCells, p.palette.plain, step.Text)
 		p.command(step.Command)
-		for line := range strings.Lines(step.YAML) {
-			p.line(4, p.palette.command, Escape(strings.TrimSuffix(line, "\n")))
+		p.snippet(step.YAML)
+	}
+}
+
+// snippet writes YAML to paste. If it is longer than the screen, it is left to -o patch, because a part of it is of no use.
+func (p *page) snippet(yaml string) {
+	if strings.Count(yaml, "\n") > p.height() {
+		p.line(4, p.palette.plain, "(add -o patch to print the YAML)")
+		return
+	}
+	for line := range strings.Lines(yaml) {
+		line = Escape(strings.TrimSuffix(line, "\n"))
+		comment, isComment := strings.CutPrefix(line, "# ")
+		if !isComment {
+			p.line(4, p.palette.command, line)
+			continue
+		}
+		for _, part := range wrap(comment, p.room(4+len("# "))) {
+			p.line(4, p.palette.command, "# "+part)
 		}
 	}
 }
@@ -147,7 +166,7 @@ func ChangeRows(changes []change.FieldChange) (rows []ChangeRow) {
 		if g.Container != "" && len(containers) > 1 {
 			of = append(of, "container "+g.Container)
 		}
-		values := cmp.Or(g.Old, "(not read)") + " → " + g.New
+		values := g.Old + " → " + g.New // an old value that was not read is left out
 		rows = append(rows, ChangeRow{g.Field, strings.TrimSpace(values + " " + bracketed(strings.Join(of, ", ")))})
 	}
 	return rows

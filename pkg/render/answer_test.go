@@ -225,3 +225,25 @@ func TestCommandsStayWholeOnWindows(t *testing.T) {
 		t.Errorf("got\n%s", text)
 	}
 }
+
+func TestCommandKeepsAFlagWithItsValue(t *testing.T) {
+	const command = "helm upgrade store CHART --version 1.4.2 --kube-context prod -n shop --reuse-values -f fix.yaml"
+	for width := 24; width < len(command); width++ {
+		text := strings.Join(commandLines(command, width), "\n")
+		for _, pair := range []string{"--version 1.4.2", "--kube-context prod", "-n shop", "-f fix.yaml"} {
+			if !strings.Contains(text, pair) {
+				t.Errorf("width %d splits %q:\n%s", width, pair, text)
+			}
+		}
+		if joined := strings.ReplaceAll(text, " \\\n", " "); joined != command {
+			t.Errorf("width %d: got %q", width, joined)
+		}
+	}
+}
+
+func TestOnlyAStepWithoutACommandIsManual(t *testing.T) {
+	steps := StepsOf(report.Fix{Steps: []report.Step{{Manual: "Save this."}, {Manual: "Upgrade:", Command: "helm upgrade"}}})
+	if steps[0].Text != "By hand: Save this." || steps[1].Text != "Upgrade:" {
+		t.Errorf("got %+v", steps)
+	}
+}

@@ -1,18 +1,20 @@
 package render
 
 import (
+	"strings"
+
 	"github.com/charmbracelet/lipgloss"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 )
 
 // commandLines breaks a command between its words, as a shell reads them, so that it
-// can still be pasted: a line that goes on ends in a backslash. A word is never broken.
+// can still be pasted: a line that goes on ends in a backslash. A word is never broken, and a flag stays with its value.
 // Width 0 breaks nothing.
 func commandLines(command string, width int) []string {
 	var lines []string
 	for _, words := range change.Words(command) {
-		line := ""
+		line, words := "", withValues(words, width)
 		for i, word := range words {
 			more := 0 // cells of " \\", which the last line does without
 			if i < len(words)-1 {
@@ -33,6 +35,30 @@ func commandLines(command string, width int) []string {
 		}
 	}
 	return lines
+}
+
+// withValues joins each flag with the word after it, unless only that makes a line too wide.
+func withValues(words []string, width int) (joined []string) {
+	const continuation = len(` \`)
+	for i := 0; i < len(words); i++ {
+		word := words[i]
+		if i+1 < len(words) && isFlagAndValue(word, words[i+1]) {
+			pair := word + " " + words[i+1]
+			wrapsAnyway := strings.HasPrefix(words[i+1], "'") && lipgloss.Width(words[i+1]) > width
+			if wrapsAnyway || lipgloss.Width(pair)+continuation <= width {
+				word = pair
+				i++
+			}
+		}
+		joined = append(joined, word)
+	}
+	return joined
+}
+
+func isFlagAndValue(word, next string) bool {
+	isFlag := func(s string) bool { return len(s) > 1 && s[0] == '-' }
+	takesValue := isFlag(word) && !strings.Contains(word, "=")
+	return takesValue && !isFlag(next) && next != "|"
 }
 
 // commandWidth is the width at which commands are broken, 0 for none.

@@ -255,7 +255,11 @@ func planSteps(plan *report.Plan, width, maxChanges int) table {
 				text = "and " + text
 			}
 			if target, action, ok := strings.Cut(text, ": "); ok && len(text) > width-others {
-				lines, text = append(lines, target+":"), "  "+action
+				lines = append(lines, target+":")
+				for _, part := range wrap(action, max(minTextCells, width-others-gap)) {
+					lines = append(lines, "  "+part)
+				}
+				continue
 			}
 			lines = append(lines, text)
 		}

@@ -42,7 +42,9 @@ func ScanTable(w io.Writer, r report.Report, o ScanOptions, s Style) error {
 		t.rows, left = t.rows[:maxScanRows], len(t.rows)-maxScanRows
 	}
 	if len(t.rows) > 0 {
-		t.fit(s.Width, "AGE", "PODS", "FIX")
+		if s.Width >= answerWidth { // a narrower terminal would be left with the names alone
+			t.fit(s.Width, "AGE", "PODS", "FIX")
+		}
 		p.folded(t, s.Width)
 		if left > 0 {
 			p.line(0, p.palette.plain, countOf(left, "more row")+": use -o wide")

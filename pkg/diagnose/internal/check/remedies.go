@@ -157,12 +157,8 @@ func FixOf(remedies []report.Remedy) *report.Fix {
 	// The summary of one of the plugin's own commands says what it is for.
 	fix.Investigates = r.Steps.Runnable() && r.Steps.Effect() == change.Reads && !r.Steps.Runs("kubectl", "noderes")
 	fix.Caution = fix.Cautions.String()
-	switch advice := Sentences(usable[0].Summary, usable[0].Cautions.Essential().String()); {
-	case !afterAdvice:
-	case isNodeSearch(r): // it serves the advice
-		fix.Summary = Sentences(advice, fix.Summary)
-	default:
-		fix.Safer = advice
+	if afterAdvice {
+		fix.Safer = Sentences(usable[0].Summary, usable[0].Cautions.Essential().String())
 	}
 	return fix
 }

@@ -58,7 +58,7 @@ func deleting(why string, pods ...*corev1.Pod) followUp {
 	listed := check.Noun(len(pods), "pod") + " " + check.Join(names)
 	f.byHand = fmt.Sprintf("%s Delete %s afterwards.", why, listed)
 	f.cautions = deletionCaution("This deletes "+listed, pods[0])
-	f.cautionsByHand = deletionCaution("The deletion afterwards removes "+listed, pods[0])
+	f.cautionsByHand = deletionCaution("The last step deletes "+listed, pods[0])
 	return f
 }
 

@@ -63,7 +63,7 @@ func Keepers(n *Node, v report.NodeVerdict) (out []Keeper) {
 	return out
 }
 
-// lacksOnlyCapacity reports whether the pod that fits nowhere is rejected for its requests.
+// lacksOnlyCapacity reports whether the pod that fits nowhere is rejected for its requests, or only until other nodes' timers elapse.
 func (n *Node) lacksOnlyCapacity() bool {
 	var need *placement.Need
 	switch {
@@ -72,7 +72,7 @@ func (n *Node) lacksOnlyCapacity() bool {
 	case n.groupVerdict != nil:
 		need = n.groupVerdict.Need
 	}
-	return need == nil || need.Constraint.Kind == placement.ByResources
+	return need == nil || need.Constraint.Kind == placement.ByResources || need.Constraint.Kind == placement.ByConsolidateAfter
 }
 
 // deviceOf describes the pod's request of an extended resource, such as a GPU.

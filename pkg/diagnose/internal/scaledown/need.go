@@ -61,7 +61,10 @@ func NoPlaceText(need *placement.Need) (headline, detail string) {
 		rest = " has no other node to move to"
 	case placement.ByResources:
 		rest = " fits on no other node: insufficient " + check.Cut(c.Key, 40)
-		detail = fmt.Sprintf(" requests %s: %s, and at most %s is free.", check.Cut(c.Key, 40), amountOf(c, c.Requested), amountOf(c, c.Free))
+		detail = fmt.Sprintf(" requests %s: %s, and no other node has more than %s free.", check.Cut(c.Key, 40), amountOf(c, c.Requested), amountOf(c, c.Free))
+		if c.Key == string(corev1.ResourcePods) {
+			rest, detail = " fits on no other node: too many pods", " cannot move, because other nodes are at their pod limit."
+		}
 	}
 	switch headline = "pod " + pod + rest; {
 	case len(headline) > check.LongestHeadline:

@@ -126,9 +126,9 @@ func (v *Verdict) next() report.Remedy {
 		return report.Remedy{Summary: "Verify again: only completion shows that it works.", Steps: v.command(2 * v.Watched)}
 	}
 	total := v.Watched + v.Stored + v.Remaining
-	r := report.Remedy{Summary: fmt.Sprintf("Watch for %s in all: %s is still needed.", Duration(roundUp(max(total, minPrinted))), Duration(v.Remaining)), Steps: v.command(total)}
+	r := report.Remedy{Summary: fmt.Sprintf("Watch for %s in total.", Duration(roundUp(max(total, minPrinted)))), Steps: v.command(total)}
 	if total > Longest {
-		r.Summary += " Or come back then with --since, so that history from Prometheus stands in."
+		r.Summary += " With Prometheus, you need not keep it running: run it after that time with --since."
 	}
 	return r
 }

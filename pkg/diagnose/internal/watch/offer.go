@@ -54,6 +54,9 @@ func (v *Verdict) Offer(c *facts.Pod, findings []report.Finding) {
 	offer(c, findings, func(container string) time.Duration { return max(timeToFailure(c, container, nil), v.before.lasted()) })
 }
 
+// Command repeats the verification.
+func (v *Verdict) Command() change.Steps { return v.command(0) }
+
 // Again is the command that verifies the undo.
 func (v *Verdict) Again() string { return v.command(0).String() }
 

@@ -58,7 +58,7 @@ func (x *routing) inChart(step change.Step, o *object, d difference) change.Step
 		step = withoutVariables(step)
 	}
 	if d.other {
-		l.byHand("Make the change of %s under the chart's key for that field, in %s.", o.Kind+" "+o.Name, c.place())
+		l.byHand("Make the change to %s in %s. The key depends on the chart.", o.Kind+" "+o.Name, c.place())
 	}
 	c.set, c.undo, c.manual = values.Merge(c.set, l.set), values.Merge(l.undo, c.undo), append(c.manual, l.manual...)
 	sentences := l.manual
@@ -130,7 +130,7 @@ func (c *chart) pasteInstruction(first bool) string {
 	case !c.byHelm():
 		return "Merge this into " + c.place() + ":"
 	case first:
-		return "Save this as " + fixFile + "; -o values prints it:"
+		return "Save this as " + fixFile + " (-o values prints it), and add it to your own values file:"
 	}
 	return "Merge this into " + fixFile + ":"
 }
@@ -157,7 +157,7 @@ func (x *routing) howToFind(c *chart) (string, change.Steps) {
 		return check.Sentences(why, "To find the key in "+c.place()+", add --values for the chart's values.yaml, then for each of your files."), nil
 	}
 	release, namespace := o.helmRelease()
-	return check.Sentences(why, "The key depends on the chart. This finds it and prints the YAML:"), change.HelmValues(release, namespace, x.again().Flags("--values", argument))
+	return check.Sentences(why, "Find the chart's key. This prints the values to apply:"), change.HelmValues(release, namespace, x.again().Flags("--values", argument))
 }
 
 // helmRelease is the release as the helm command names it. Flux keeps it in the namespace of its HelmRelease.
@@ -173,11 +173,11 @@ func (c *chart) applying() change.Steps {
 		return nil
 	}
 	release, namespace := c.object.helmRelease()
-	version, fill := c.version(), "CHART is the chart that you installed"
+	version, fill := c.version(), "Replace CHART with the chart that you installed"
 	if version == "" {
-		fill += ", and INSTALLED its version in helm list"
+		fill += ", and INSTALLED with its version in helm list"
 	}
-	return change.ByHand("Add it to your own values file too, and upgrade. " + fill + ":").Showing(change.HelmUpgrade(release, namespace, version, fixFile, values.HasNull(c.set)))
+	return change.ByHand("Upgrade the release. " + fill + ":").Showing(change.HelmUpgrade(release, namespace, version, fixFile, values.HasNull(c.set)))
 }
 
 // version is the installed version of the chart. It is "" if the object's label may be that of a subchart.

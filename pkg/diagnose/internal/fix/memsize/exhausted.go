@@ -164,7 +164,7 @@ func heapFull(p *profile.Profile, log profile.Log, limit uint64) (Advice, bool) 
 		a.Remedies = largerHeap(p, now, heap, goal, limit, raised)
 	}
 	a.Remedies[0].Guessed = raised > limit
-	a.Remedies[0] = Warn(a.Remedies[0], "If the larger heap fills too, look for a leak in a heap dump.")
+	a.Remedies[0].Warn(report.CautionNote, "If the larger heap fills too, look for a leak in a heap dump.")
 	return a, true
 }
 

@@ -52,6 +52,6 @@ func onLargerNode(c *facts.Pod) report.Remedy {
 	if !r.Steps.Runnable() {
 		return report.Remedy{Summary: "Lower the pod's requests, or exclude this machine type. A DaemonSet pod cannot move to another node, and freeing capacity does not help."}
 	}
-	r.Summary = fmt.Sprintf("Use a larger machine type: freeing capacity on node %s does not help. %s", c.Node.Name, askNodesSummary)
+	r.Summary = fmt.Sprintf("Run the pod on a larger machine type: freeing capacity on node %s does not help. This finds a node that admits it (runs a debug pod on each node):", c.Node.Name)
 	return r
 }

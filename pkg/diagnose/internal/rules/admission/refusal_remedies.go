@@ -438,7 +438,7 @@ func (a *admissionReplay) roomRemedies(n *nodeView) []report.Remedy {
 	names := a.roomMakers(n)
 	switch shown := names[:min(most, len(names))]; {
 	case len(names) == 1:
-		return []report.Remedy{{Summary: "Delete or move " + names[0] + ".", Effect: replayedEffect}}
+		return []report.Remedy{{Summary: "Delete or move pod " + names[0] + ".", Effect: replayedEffect}}
 	case len(names) > 1:
 		text := strings.Join(shown, ", ")
 		if len(names) > most {

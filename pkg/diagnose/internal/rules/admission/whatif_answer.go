@@ -167,13 +167,16 @@ func nearestFix(nodes []nodeAnswer, otherwise []report.Remedy) []report.Remedy {
 		if avoided := a.prospect.excluded && !best.prospect.excluded; len(a.changes) == 0 || avoided {
 			continue
 		}
-		verb := "Request"
-		if c := a.changes[0]; c.endsPod {
-			verb = "Wait for"
-		} else if len(c.setting) > 0 {
-			verb = "Try"
+		c := a.changes[0]
+		action := "Request " + c.Change
+
+		switch {
+		case c.endsPod:
+			action = "Free capacity by " + c.Change
+		case len(c.setting) > 0:
+			action = "Try " + c.Change
 		}
-		return []report.Remedy{{Summary: fmt.Sprintf("%s %s. Node %s then admits the pod (simulated).", verb, a.changes[0].Change, a.fact.Node)}}
+		return []report.Remedy{{Summary: fmt.Sprintf("%s. Node %s then admits the pod (simulated).", action, a.fact.Node)}}
 	}
 	if len(nodes) == 1 {
 		return otherwise

@@ -50,7 +50,7 @@ func requestUse(c *facts.Pod, t nodepressure.Eviction) (report.Remedy, bool) {
 	}
 	if room, known := roomOnEmptyNode(c, k.Name); known && want > room {
 		const reserve = 50 // a fiftieth stays free, in case a daemon's request grows
-		want, why = (room-room/reserve)&^(fix.WholeSteps-1), why+" This type of node has no room for more."
+		want, why = (room-room/reserve)&^(fix.WholeSteps-1), why+" The new request is the most that this type of node can hold."
 	}
 	if k.Pod {
 		return podRequestOf(c, want, why)

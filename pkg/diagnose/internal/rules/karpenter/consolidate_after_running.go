@@ -63,7 +63,11 @@ func consolidateAfterRunning(n *nodeCase) []report.Finding {
 		f.Remedies = []report.Remedy{{Summary: "Wait, and use --access=api for this node, which starts no pod.", Steps: change.ExplainNode(n.State.Name()).Flags("--access=api")}}
 	} else {
 		n.explainGaps(&f, after.Duration)
-		f.Figures = append(f.Figures, report.Figure{Name: "next", Text: "wait; the timer restarts whenever a pod is added to or removed from the node"})
+		restarts := report.Figure{Name: "timer", Text: "restarts whenever a pod is added to or removed from the node"}
+		if len(f.Remedies) == 0 {
+			restarts = report.Figure{Name: "next", Text: "wait; adding or removing a pod on the node restarts the timer"}
+		}
+		f.Figures = append(f.Figures, restarts)
 	}
 	longer := "at least " + scaledown.Span(timer.Remaining(n.At)) + " left"
 	if timer.Remaining(n.At) >= time.Hour {

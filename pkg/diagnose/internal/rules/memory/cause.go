@@ -187,12 +187,6 @@ func (u full) toStay(clause string) report.Remedy {
 	return report.Instead(memsize.StayAt(u.limit) + ", " + clause + ".")
 }
 
-// warned gives the first remedy the risk of its numbers.
-func warned(remedies []report.Remedy, format string, args ...any) []report.Remedy {
-	remedies[0] = memsize.Warn(remedies[0], format, args...)
-	return remedies
-}
-
 // more is the need of a container whose demand is unknown.
 func (u full) more() memsize.Need {
 	if held := u.limit + u.swapped; memsize.WithHeadroom(held) > memsize.StepOn(u.Pod, u.limit) {
@@ -248,7 +242,7 @@ func unknownDemand(u full) cause {
 	}
 	servedBeforeKill := u.life > 0 && !u.finishes() && !u.neverReady()
 	if servedBeforeKill && !flat {
-		why.remedies = warned(why.remedies, "If usage keeps growing afterwards, it is a leak, which no limit fixes.")
+		why.remedies[0].Warn(report.CautionNote, "If usage keeps growing afterwards, it is a leak, which no limit fixes.")
 	}
 	if goLimit, ok := u.goLimit(); ok {
 		why.remedies = append(why.remedies, report.Instead(fmt.Sprintf("If the live heap is smaller than the limit, %s alone is enough.", goLimit)))

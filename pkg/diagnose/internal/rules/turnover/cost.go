@@ -65,7 +65,7 @@ func (p churning) cost(after *scaledown.Cluster, idle float64) *report.Check {
 	case costs:
 		out.Detail = "Simulated: costs about " + scaledown.Monthly(cost) + "."
 	default:
-		out.Detail = "Simulated: keeps no more nodes, so it costs nothing now."
+		out.Detail = "Simulated: the number of nodes does not grow, so it costs nothing now."
 	}
 	return out
 }
