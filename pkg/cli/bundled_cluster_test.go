@@ -96,6 +96,9 @@ func (c *bundledCluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		_ = json.NewEncoder(w).Encode(map[string]any{"kind": "ConfigMap", "data": map[string]string{"status": string(status)}})
 		return
 	}
+	if c.serveAutoscalerLease(w, r) {
+		return
+	}
 	if strings.HasSuffix(r.URL.Path, "/selfsubjectrulesreviews") {
 		// A review shows for which namespace an empty list of policies was read. A bundle without one knows no permission.
 		var status any = map[string]any{"incomplete": true}
@@ -206,4 +209,25 @@ func (c *bundledCluster) items(file string) ([]unstructured.Unstructured, bool) 
 		out = append(out, unstructured.Unstructured{Object: item})
 	}
 	return out, true
+}
+
+// serveAutoscalerLease stands in for a Cluster Autoscaler outside kube-system that writes no status. Bundles do not record its lease.
+func (c *bundledCluster) serveAutoscalerLease(w http.ResponseWriter, r *http.Request) bool {
+	asksStatus, asksLease := strings.HasSuffix(r.URL.Path, "/configmaps/cluster-autoscaler-status"), r.URL.Path == "/apis/coordination.k8s.io/v1/leases"
+	if !asksStatus && !asksLease {
+		return false
+	}
+	pods, _ := c.items("cluster/pods.json")
+	for _, pod := range pods {
+		if !strings.HasPrefix(pod.GetName(), "cluster-autoscaler-") || pod.GetNamespace() == "kube-system" {
+			continue
+		}
+		if asksStatus {
+			http.NotFound(w, r)
+		} else {
+			fmt.Fprintf(w, `{"kind":"LeaseList","items":[{"metadata":{"name":"cluster-autoscaler","namespace":%q}}]}`, pod.GetNamespace())
+		}
+		return true
+	}
+	return false
 }

@@ -13,16 +13,25 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+const unknownField = "Make the change in %s. Its field is not known, because %s."
+
+func titleOf(kind, name string) string { return check.Cut(kind, 60) + " " + check.Cut(name, 80) }
+
+// hasUnreadOperator reports whether the object comes from a custom resource that the data do not include.
+func (o *object) hasUnreadOperator() bool {
+	return o.owner == nil && o.manager.Owner != nil && !o.manager.OwnerIsGenerated()
+}
+
 // inOperator moves an edit of resources to the field of the operator's resource. It gets a command if nothing else manages that.
 func (x *routing) inOperator(step change.Step, o *object, d difference) change.Steps {
 	owner := o.owner
-	title := check.Cut(owner.Object.Kind, 60) + " " + check.Cut(owner.Object.Name, 80)
+	title := titleOf(owner.Object.Kind, owner.Object.Name)
 	manual := func(format string, args ...any) change.Steps {
 		step.Instruction = fmt.Sprintf(format, args...)
 		return change.Steps{step}
 	}
 	if owner.Unread != "" {
-		return manual("Make the change in %s. Its field is not known, because %s.", title, check.Cut(owner.Unread, 120))
+		return manual(unknownField, title, check.Cut(owner.Unread, 120))
 	}
 	if o.manager.Owner != nil { // its own owner was not read
 		return manual("Make the change in %s.", o.manager.Source(title))

@@ -3,6 +3,7 @@ package managed
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -100,6 +101,9 @@ func (x *routing) step(step change.Step, o *object) change.Steps {
 		return x.inChart(step, o, d)
 	case o.owner != nil && x.subject.Kind != "": // a plan keeps the edits that it simulated
 		return x.inOperator(step, o, d)
+	case o.hasUnreadOperator() && step.IsManual() && x.subject.Kind != "":
+		// YAML for the workload's container would not fit the operator's resource.
+		step.Instruction = fmt.Sprintf(unknownField, titleOf(o.manager.Owner.Kind, o.manager.Owner.Name), "it was not read")
 	case o.manager.SyncsManifests():
 		return change.Steps{step}.In(asKustomizePatch(o.manager, step.Edits[0].Object))
 	}
