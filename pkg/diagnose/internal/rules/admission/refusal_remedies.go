@@ -432,19 +432,19 @@ func (a *admissionReplay) roomMakers(n *nodeView) []string {
 	return names
 }
 
-// roomRemedies are the pods whose end would make room.
+// roomRemedies name the pods whose removal would make room. They are alternatives, because another workload pays for them.
 func (a *admissionReplay) roomRemedies(n *nodeView) []report.Remedy {
 	const most = 6
 	names := a.roomMakers(n)
 	switch shown := names[:min(most, len(names))]; {
 	case len(names) == 1:
-		return []report.Remedy{{Summary: "Delete or move pod " + names[0] + ".", Effect: replayedEffect}}
+		return []report.Remedy{{Summary: "Delete or move pod " + names[0] + ".", Alternative: true, Effect: replayedEffect}}
 	case len(names) > 1:
 		text := strings.Join(shown, ", ")
 		if len(names) > most {
 			text += fmt.Sprintf(" and %d more", len(names)-most)
 		}
-		return []report.Remedy{{Summary: "Delete or move any one of " + text + ".", Effect: "Simulated: the pod is admitted after removing any one of them."}}
+		return []report.Remedy{{Summary: "Delete or move any one of " + text + ".", Alternative: true, Effect: "Simulated: the pod is admitted after removing any one of them."}}
 	}
 	return nil
 }
