@@ -255,7 +255,7 @@ func planSteps(plan *report.Plan, width, maxChanges int) table {
 				text = "and " + text
 			}
 			if target, action, ok := strings.Cut(text, ": "); ok && len(text) > width-others {
-				lines = append(lines, target+":")
+				lines = append(lines, wrap(target+":", max(minTextCells, width-others))...)
 				for _, part := range wrap(action, max(minTextCells, width-others-gap)) {
 					lines = append(lines, "  "+part)
 				}
