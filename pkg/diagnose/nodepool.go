@@ -103,14 +103,6 @@ func poolReport(s *snapshot.Snapshot, kind report.Kind, name string, o Options, 
 func (r *Removal) poolQuestion(s *snapshot.Snapshot, kind report.Kind, name string, pool PoolResult, gaps *gap.Log) check.Question {
 	about := report.Subject{Kind: "NodePool", Name: name}
 	byKarpenter := slices.Contains(r.NodePools(), name)
-	title := "node group " + name
-	if byKarpenter {
-		title = "NodePool " + name
-	}
-	uncounted := ""
-	if kind == report.NodePoolReport && !byKarpenter {
-		uncounted = scaledown.UncountedTurnover(r.Cluster, name)
-	}
 	q := check.Question{
 		Run:     func() []report.Finding { return pool.Findings },
 		Combine: []func([]report.Finding) []report.Finding{turnover.Combine(r.Cluster, name), entitleRemoval(byKarpenter)},
@@ -129,42 +121,9 @@ func (r *Removal) poolQuestion(s *snapshot.Snapshot, kind report.Kind, name stri
 			r.checkOtherFixes(about, findings)
 			settleFixes(s, findings)
 		},
-		Tiers: func(ranking check.Ranking) []check.Tier { return poolTiers(ranking, kind, about, pool) },
-		Gaps:  gaps.List,
-		Describe: func(findings []report.Finding, lead int, d *check.Draft) {
-			// A list of causes has the budgets that matter, and an answer about open budgets says what they allow.
-			listed := pool.Summary != nil && len(pool.Summary.Causes) > 1
-			if pool.Now.Text != "" && !listed && d.Code.Role() != report.RoleHealthy && !d.Code.Has(report.Churn) {
-				d.Figures = append(report.Figures(d.Figures).Top(report.MaxFigures-1), pool.Now)
-				for i, f := range findings { // the figure says what open budgets allow
-					findings[i].Repeats = f.Repeats || f.Code.Role() == report.RoleHealthy
-				}
-			}
-			if kind == report.BudgetReport && d.Code.Has(report.Decisive) {
-				for i, f := range findings { // advice to shorten the window would contradict the answer
-					findings[i].Repeats = f.Repeats || f.Code.Has(report.Liftable)
-				}
-			}
-			if pool.Recent.Text != "" && !d.Code.Has(report.Churn|report.Decisive) {
-				addFigure(d, pool.Recent)
-			}
-			if node := d.Subject; node.Kind == "Node" && (!byKarpenter || pool.Summary != nil && scaledown.AboutSize(d.Finding)) {
-				r.withholdFutileFix(node.Name, r.Node(node.Name), d)
-			}
-			if pool.Summary != nil {
-				describePool(title, pool.Summary, findings, lead, d)
-				r.namePoolKeepers(pool.Summary, findings[lead], d)
-				if scaledown.NeededNodes(pool.Summary) > 0 && len(d.Figures) < report.MaxFigures && !d.Code.Has(report.Churn) {
-					d.Figures = append(d.Figures, plan.IdleFigures(r.Cluster, name)...)
-				}
-			}
-			if uncounted != "" {
-				d.Figures = append(report.Figures(d.Figures).Top(report.MaxFigures-1), report.Figure{Name: "note", Text: uncounted})
-			}
-			if byKarpenter && d.Code.Has(report.PoolWide) {
-				d.Status = eventStatus(s, r.At, "NodePool", name, findings)
-			}
-		},
+		Tiers:    func(ranking check.Ranking) []check.Tier { return poolTiers(ranking, kind, about, pool) },
+		Gaps:     gaps.List,
+		Describe: r.poolDescriber(s, kind, name, pool),
 	}
 	q.Combine = append(q.Combine, func(findings []report.Finding) []report.Finding {
 		if len(findings) == 0 || !asksSize(findings, kind, pool) || len(r.planned(name)) == 0 {
@@ -176,6 +135,58 @@ func (r *Removal) poolQuestion(s *snapshot.Snapshot, kind report.Kind, name stri
 		q.Combine = append(q.Combine, func(findings []report.Finding) []report.Finding { return fixInFile(findings, name) })
 	}
 	return q
+}
+
+// poolDescriber returns what turns the leading finding into an answer about the pool.
+func (r *Removal) poolDescriber(s *snapshot.Snapshot, kind report.Kind, name string, pool PoolResult) func([]report.Finding, int, *check.Draft) {
+	byKarpenter := slices.Contains(r.NodePools(), name)
+	title := "node group " + name
+	if byKarpenter {
+		title = "NodePool " + name
+	}
+	uncounted := ""
+	if kind == report.NodePoolReport && !byKarpenter {
+		uncounted = scaledown.UncountedTurnover(r.Cluster, name)
+	}
+	return func(findings []report.Finding, lead int, d *check.Draft) {
+		describeBudgets(kind, pool, findings, d)
+		if node := d.Subject; node.Kind == "Node" && (!byKarpenter || pool.Summary != nil && scaledown.AboutSize(d.Finding)) {
+			r.withholdFutileFix(node.Name, r.Node(node.Name), d)
+		}
+		if pool.Summary != nil {
+			describePool(title, pool.Summary, findings, lead, d)
+			r.namePoolKeepers(pool.Summary, findings[lead], d)
+			if scaledown.NeededNodes(pool.Summary) > 0 && len(d.Figures) < report.MaxFigures && !d.Code.Has(report.Churn) {
+				d.Figures = append(d.Figures, plan.IdleFigures(r.Cluster, name)...)
+			}
+		}
+		if uncounted != "" {
+			d.Figures = append(report.Figures(d.Figures).Top(report.MaxFigures-1), report.Figure{Name: "note", Text: uncounted})
+		}
+		if byKarpenter && d.Code.Has(report.PoolWide) {
+			d.Status = eventStatus(s, r.At, "NodePool", name, findings)
+		}
+	}
+}
+
+// describeBudgets adds what the budgets allow and have allowed, and hides the findings that repeat or contradict it.
+func describeBudgets(kind report.Kind, pool PoolResult, findings []report.Finding, d *check.Draft) {
+	// A list of causes has the budgets that matter, and an answer about open budgets says what they allow.
+	listed := pool.Summary != nil && len(pool.Summary.Causes) > 1
+	if pool.Now.Text != "" && !listed && d.Code.Role() != report.RoleHealthy && !d.Code.Has(report.Churn) {
+		d.Figures = append(report.Figures(d.Figures).Top(report.MaxFigures-1), pool.Now)
+		for i, f := range findings { // the figure says what open budgets allow
+			findings[i].Repeats = f.Repeats || f.Code.Role() == report.RoleHealthy
+		}
+	}
+	if kind == report.BudgetReport && d.Code.Has(report.Decisive) {
+		for i, f := range findings { // advice to shorten the window would contradict the answer
+			findings[i].Repeats = f.Repeats || f.Code.Has(report.Liftable)
+		}
+	}
+	if pool.Recent.Text != "" && !d.Code.Has(report.Churn|report.Decisive) {
+		addFigure(d, pool.Recent)
+	}
 }
 
 const reasonPoolFromFile report.Reason = "NodePoolFromFile"
