@@ -3,6 +3,7 @@ package diagnose_test
 import (
 	"fmt"
 	"math"
+	"slices"
 	"testing"
 	"time"
 
@@ -150,6 +151,29 @@ func TestCrashLoopAtEveryPhase(t *testing.T) {
 		status.LastTerminationState.Terminated = &corev1.ContainerStateTerminated{Reason: "Error", ExitCode: 1, StartedAt: metav1.NewTime(lastRun), FinishedAt: metav1.NewTime(lastRun.Add(run))}
 		if a := explainBundle(t, b).Answer; !saysThrottled(a) {
 			t.Errorf("%s after a restart: %s: %s", since, a.Code, a.Headline)
+		}
+	}
+}
+
+func TestEvictionPassesWhileThePodIsReplacedOnTime(t *testing.T) {
+	controller := []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "ReplicaSet", Name: "web", Controller: new(true)}}
+	for name, tc := range map[string]struct {
+		owners  []metav1.OwnerReference
+		overdue time.Duration
+		passes  bool
+	}{
+		"in its grace period":  {controller, -20 * time.Second, true},
+		"overdue":              {controller, 5 * time.Minute, false},
+		"without a controller": {nil, -20 * time.Second, false},
+	} {
+		b := bundletest.ThrottledPod(t)
+		deadline, pod := metav1.NewTime(b.Open().Manifest().CapturedAt.Add(-tc.overdue)), b.Pod()
+		pod.OwnerReferences, pod.DeletionTimestamp = tc.owners, &deadline
+		pod.Status.Conditions = append(pod.Status.Conditions, corev1.PodCondition{Type: corev1.DisruptionTarget, Status: corev1.ConditionTrue, Reason: "EvictionByEvictionAPI"})
+		found := explainBundle(t, b).Findings
+		i := slices.IndexFunc(found, func(f report.Finding) bool { return f.Code == report.PodDisrupted })
+		if i < 0 || found[i].Passing != tc.passes || (found[i].Severity == report.Info) != tc.passes {
+			t.Errorf("%s: no pod-disrupted with passing %t in %+v", name, tc.passes, found)
 		}
 	}
 }
