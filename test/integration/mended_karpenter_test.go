@@ -68,7 +68,8 @@ func TestPoolsAreMended(t *testing.T) {
 
 func (r remedied) has(code string) bool {
 	for _, f := range r.Findings {
-		if f.Code == code {
+		// A budget of 0 that still covers only Drifted remains as a note.
+		if note := f.Severity == "info" && len(f.Remedies) == 0; f.Code == code && !note {
 			return true
 		}
 	}

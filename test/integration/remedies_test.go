@@ -97,6 +97,7 @@ type remedied struct {
 	Items    []remedied
 	Findings []struct {
 		Code     string
+		Severity string
 		Remedies []struct{ Command, Patch string }
 	}
 	Answer struct {
