@@ -212,7 +212,7 @@ func TestTopMemory(t *testing.T) {
 				b.Put(who, "memory.current", "18446744073709551615")
 				b.Put(who, "memory.stat", "anon 18446744073709551615\nshmem 18446744073709551615")
 			}
-		}, share: "?", max: "1", held: "?"},
+		}, share: "?", max: "1", held: ">=18446744073709551616.000 container app"},
 		{name: "the pod's limit", on: bundletest.PodLimitPod, share: "0.684", max: "167772160", held: "0.684 pod"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
