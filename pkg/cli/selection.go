@@ -59,6 +59,19 @@ func workloadNames(args []string) (refs []workload.Ref, others []string, err err
 	return refs, others, nil
 }
 
+// selectionArgs are the arguments that select the same pods again.
+func (o *ExplainPodOptions) selectionArgs(sel workload.Selection) []string {
+	args := []string{"explain", "pods"}
+	for _, ref := range sel.Workloads {
+		args = append(args, ref.Argument())
+	}
+	args = append(args, flagWords("-n", sel.Namespace, "-l", o.selector, "--field-selector", o.fieldSelector, "--at", o.atFlag)...)
+	if sel.Most != defaultMaxPods {
+		args = append(args, "--max-pods", strconv.Itoa(sel.Most))
+	}
+	return args
+}
+
 // runSelection explains the pods that look worst of those selected.
 func (o *ExplainPodOptions) runSelection(ctx context.Context) (err error) {
 	defer o.withUnsaved(&err)
@@ -94,14 +107,7 @@ func (o *ExplainPodOptions) runSelection(ctx context.Context) (err error) {
 		return o.explainLog(ctx, s, node)
 	}
 	o.data, o.live = s, o.from == ""
-	o.asked = []string{"explain", "pods"}
-	for _, ref := range sel.Workloads {
-		o.asked = append(o.asked, ref.Argument())
-	}
-	o.asked = append(o.asked, flagWords("-n", sel.Namespace, "-l", o.selector, "--field-selector", o.fieldSelector, "--at", o.atFlag)...)
-	if sel.Most != defaultMaxPods {
-		o.asked = append(o.asked, "--max-pods", strconv.Itoa(sel.Most))
-	}
+	o.asked = o.selectionArgs(sel)
 	options := diagnose.Options{At: o.at, Container: o.container, Zone: o.karpenter.zone, History: o.history.read(s)}
 	var errs []error
 	reports := diagnose.NotCreated(s, sel, options)
