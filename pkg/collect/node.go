@@ -94,7 +94,7 @@ func (c *collector) node(ctx context.Context, name string, object nodeObject) {
 	var metrics []byte
 	var received time.Time
 	measured := false
-	counts := c.nodes.countsFirst()
+	counts := c.nodes.readsCountersFirst()
 	if counts {
 		asked[metricsFile] = "metrics/cadvisor"
 	}

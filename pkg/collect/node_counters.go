@@ -48,8 +48,8 @@ func (p *pauses) once(node string, after time.Time) {
 	p.after[node] = after
 }
 
-// countsFirst reports whether the kubelet's counters are read before a node's files: for pod reports, unless the user set a sample interval.
-func (a *nodeAccess) countsFirst() bool {
+// readsCountersFirst reports whether the kubelet's counters are read before a node's files: for pod reports, unless the user set a sample interval.
+func (a *nodeAccess) readsCountersFirst() bool {
 	readsPodFiles := a.access != AccessAPI && a.scope == reader.Pods
 	return readsPodFiles && (a.asNeeded || a.pauses.sample == 0)
 }

@@ -68,7 +68,7 @@ func TestPauses(t *testing.T) {
 				}
 			}
 			run.version(t.Context()) // tells the time
-			if run.nodes.countsFirst() {
+			if run.nodes.readsCountersFirst() {
 				run.skipSecondSample("n1", nil, []byte(c.metrics), now)
 			}
 			pause, after := run.nodes.pauses.of("n1")

@@ -78,7 +78,7 @@ func ReadKarpenter(file func(string) ([]byte, error), since time.Duration, until
 	}
 	k := &Karpenter{From: w.From, Until: w.Until, Pools: map[string]*NodePoolCounts{}}
 	k.count(all)
-	k.measure(all)
+	k.setNodeCounts(all)
 	return k, nil
 }
 
@@ -242,7 +242,7 @@ func (w Window) increments(points []Point) iter.Seq2[time.Time, float64] {
 	}
 }
 
-func (k *Karpenter) measure(all []Series) {
+func (k *Karpenter) setNodeCounts(all []Series) {
 	sizes := map[*NodePoolCounts]map[int64]float64{}
 	for _, s := range all {
 		if s.Labels["__name__"] != poolUsage {

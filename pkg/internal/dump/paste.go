@@ -35,7 +35,7 @@ type paste struct {
 
 var (
 	objectStart = lazyregexp.New(`(?m)^[\s{\[-]*"?(?:apiVersion|kind|items)"?: ?[\w"'\[\n]`)
-	// manyObjects is in a list, and in a text with several documents.
+	// manyObjects matches a list, and a text with several documents.
 	manyObjects = lazyregexp.New(`(?m)^[\s{]*"?items"?:|^---.*\n(?s:.*)^kind:(?s:.*)^kind:|^kind:(?s:.*)^kind:|^\}\s*^\{|^\{.*\n\{|\A\s*\[`)
 	htmlPage    = lazyregexp.New(`(?i)\A\s*(?:<!doctype|<html|<!-- saved|<\?xml|From: .*\n(?s:.*)MIME-Version: |MIME-Version: )`)
 )

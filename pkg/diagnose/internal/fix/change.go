@@ -168,7 +168,7 @@ func (p plan) remedy() report.Remedy {
 	return check.Spelled(report.Remedy{Summary: p.summary, Steps: p.steps, Cautions: p.cautions})
 }
 
-// plan finds the place that the pod's spec comes from.
+// plan works out how to apply the change at the source of the pod's spec, or why that is not possible.
 func (in intent) plan() plan {
 	c := in.pod
 	switch unseen := in.unseen(); {

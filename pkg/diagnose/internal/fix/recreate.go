@@ -140,7 +140,7 @@ func (in intent) job(o *facts.Workload) plan {
 		p.summary += " This resizes only this pod: change the Job's manifest too."
 		return p
 	}
-	// A Job that completed is run again only for a pod that completed too, without a process that was killed.
+	// A completed Job is run again only if its pod succeeded although one of its processes was killed.
 	lostProcess := c.Object.Status.Phase == corev1.PodSucceeded && !workload.HealthOf(c.Object).Well()
 	needsRerun := o.Job != nil && slices.ContainsFunc(o.Job.Status.Conditions, func(c batchv1.JobCondition) bool {
 		if c.Status != corev1.ConditionTrue {

@@ -60,7 +60,7 @@ func (s *search) moves(from *outcome) (moves []*move, protections []*proposal) {
 			}
 			lifting, ok := x.lifting(v, pool)
 			waitsForWindow := v.NoBudget && x.openBudget(pool, v.Reason) == nil
-			m.note(lifting, waitsForWindow || slices.ContainsFunc(v.Blockers, func(b disruption.Blocker) bool { return !b.Until.IsZero() }))
+			m.recordLifted(lifting, waitsForWindow || slices.ContainsFunc(v.Blockers, func(b disruption.Blocker) bool { return !b.Until.IsZero() }))
 			if ok {
 				m.addFor(v.Node, lifting, x.helping(v, pool))
 			}
@@ -71,7 +71,7 @@ func (s *search) moves(from *outcome) (moves []*move, protections []*proposal) {
 	for _, v := range inGroups {
 		if s.searches(v.Group.Name) {
 			lifting, ok := x.liftingInGroup(v)
-			if m.note(lifting, false); ok {
+			if m.recordLifted(lifting, false); ok {
 				m.addFor(v.Node, lifting, x.helpingInGroup(v))
 			}
 		}
@@ -88,7 +88,7 @@ func (s *search) searches(pool string) bool {
 	return (len(s.NodePools) == 0 || slices.Contains(s.NodePools, pool)) && !scaledown.Churns(s.facts, pool)
 }
 
-func (m *mover) note(lifting []*proposal, waits bool) {
+func (m *mover) recordLifted(lifting []*proposal, waits bool) {
 	for _, f := range lifting {
 		f = cmp.Or(f.fallback, f)
 		postponed, seen := m.postponed[f]

@@ -52,8 +52,8 @@ func gateIn(list, name string) bool {
 	return false
 }
 
-// ControllerSetting is a setting of Karpenter's controller, by its variable or
-// its flag, which comes first.
+// ControllerSetting reads a setting of Karpenter's controller from its flag or environment variable.
+// The flag takes precedence.
 func (c *Cluster) ControllerSetting(variable, flag string) (value string, proof report.Evidence, ok bool) {
 	for _, k := range c.controllers() {
 		args := append(append([]string{}, k.Container.Command...), k.Container.Args...)

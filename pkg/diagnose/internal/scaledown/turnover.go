@@ -17,7 +17,7 @@ import (
 type turnovers struct {
 	Cached
 	pools map[string]*turnover.Pool
-	// groups are those of Cluster Autoscaler, and named has the answer for each name that was asked for.
+	// groups are Cluster Autoscaler's node groups. named caches lookups by pool or group name.
 	groups map[string]*turnover.Pool
 	named  map[string]*turnover.Pool
 	// groupHistoryErr is why Cluster Autoscaler's metrics were not read.

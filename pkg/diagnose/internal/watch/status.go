@@ -40,7 +40,7 @@ func (l *Log) update(p *Pod, pod *corev1.Pod) {
 	// A pod that is deleted, preempted or lost with its node has not failed by itself.
 	if reason := pod.Status.Reason; pod.Status.Phase == corev1.PodFailed && reason != "" && !slices.Contains([]string{"Terminated", "NodeShutdown", "Preempting", "NodeLost"}, reason) {
 		if !slices.ContainsFunc(p.Ends, func(e End) bool { return e.Container == "" }) {
-			p.Ends = append(p.Ends, End{Reason: reason, At: l.Now, Earlier: l.Now.Equal(l.Started) && (l.replacesPods() || l.ranAgain(p.Job))})
+			p.Ends = append(p.Ends, End{Reason: reason, At: l.Now, Earlier: l.Now.Equal(l.Started) && (l.isLongRunning() || l.ranAgain(p.Job))})
 		}
 	}
 }
@@ -81,8 +81,8 @@ func limitsOnly(k facts.Container, limits corev1.ResourceList) Container {
 	return Container{Name: k.Name, Init: k.Init && !k.Sidecar, MemoryLimit: memsize.Bytes(limits), MilliCPU: limits.Cpu().MilliValue()}
 }
 
-// replacesPods reports whether pods that have ended are left over, and not the subject's result.
-func (l *Log) replacesPods() bool { return !l.Ref.IsPod() && !l.Rollout.Batch }
+// isLongRunning reports whether the subject replaces pods that end, as a Deployment does. For a pod or a Job, the end is the result.
+func (l *Log) isLongRunning() bool { return !l.Ref.IsPod() && !l.Rollout.Batch }
 
 func (c *Container) update(k facts.Container) {
 	c.MemoryLimit, c.MilliCPU = memsize.Bytes(k.Resources.Limits), k.Resources.Limits.Cpu().MilliValue()
@@ -156,7 +156,7 @@ func (l *Log) mayBeFixed(p *Pod, pod *corev1.Pod, k facts.Container, end End) bo
 	case l.ranAgain(p.Job):
 		return true
 	case pod.Status.Phase == corev1.PodFailed:
-		return l.replacesPods()
+		return l.isLongRunning()
 	case p.Resized, pod.DeletionTimestamp != nil:
 		return true
 	case !k.Running():

@@ -79,7 +79,7 @@ func (v *Verdict) usage() {
 	}
 	growing := slices.IndexFunc(runs, func(r run) bool { return r.growth.Trend.rank() > Flat.rank() })
 	settled := covered && growing < 0
-	if (settled || v.Final) && v.slowed(runs) {
+	if (settled || v.Final) && v.failIfSlowed(runs) {
 		return
 	}
 	switch {
@@ -156,8 +156,8 @@ func (v *Verdict) leaks(r run, covered bool) bool {
 	return outlived && (aboveOldLimit || !r.memory.known)
 }
 
-// slowed looks for throttling or thrashing that went on in the second half of the watch, or in the history.
-func (v *Verdict) slowed(runs []run) bool {
+// failIfSlowed fails the verdict for throttling or thrashing that went on in the second half of the watch, or in the history.
+func (v *Verdict) failIfSlowed(runs []run) bool {
 	const thrashing = 0.1 // of the time
 	for _, r := range runs {
 		l, ok := loadOf(r.series)

@@ -12,8 +12,8 @@ const RequestDiffersFromUsage report.Reason = "RequestDiffersFromUsage"
 // SettleFigure is the kind of the figure with that request.
 const SettleFigure report.FigureKind = "settle"
 
-// HeldByQuota reports whether the cgroup was throttled at all; [Measurement.Throttles] decides whether that matters.
-// known is false if it has no counters, or too few periods.
+// HeldByQuota reports whether at least ThrottledShare of the periods were throttled; [Measurement.Throttles] decides whether that matters.
+// known is false without counters, or if there was throttling in too few periods to judge.
 func (l *Level) HeldByQuota() (held, known bool) {
 	t, _ := l.RateOrLifetime()
 	switch {

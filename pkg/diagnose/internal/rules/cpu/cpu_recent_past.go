@@ -30,7 +30,7 @@ func recentPast(pod *facts.Pod, findings []report.Finding) []report.Finding {
 			continue
 		}
 		if k.Own().Recurrence() == cputime.Undecided {
-			c.mayRecur(k, &findings[i])
+			c.withdrawAsMayRecur(k, &findings[i])
 		} else if share, when, evidence := c.recentWait(k); share >= longWait {
 			f := &findings[i]
 			f.Headline = fmt.Sprintf("not throttled, but waited for a CPU %.0f%% of %s", 100*share, when)
@@ -59,7 +59,7 @@ func (c *Pod) recentWait(k Container) (share float64, when string, evidence []re
 	return share, when, evidence
 }
 
-func (c *Pod) mayRecur(k Container, f *report.Finding) {
+func (c *Pod) withdrawAsMayRecur(k Container, f *report.Finding) {
 	own := k.Own()
 	totals := own.Totals().For(c.Pod, k)
 	f.Headline = fmt.Sprintf("throttled in %s of CFS periods since start, but not in this sample", check.Percent(totals.Ratio))

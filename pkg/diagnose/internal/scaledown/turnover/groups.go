@@ -89,7 +89,8 @@ func readScaling(events []corev1.Event, at time.Time) (scaleUps map[string][]sca
 	return scaleUps, removals
 }
 
-// attribute gives a group as many of the unnamed removals after each scale-up as its size fell until the next.
+// attribute assigns removals without a known group to g. If g shrank by n nodes between two scale-ups, it gets up to n of the removals
+// in that interval.
 func attribute(removals []*life, g autoscaler.Group, ups []scaleUp, at time.Time) {
 	for i, up := range ups {
 		next := scaleUp{at: at, from: int(g.Size())}
