@@ -72,7 +72,8 @@ func (p *Pool) goingOn(consumers []disruption.Consumer) bool {
 		if chosen := claim.Condition(karpenter.ConditionDisruptionReason); since == nil && chosen != nil {
 			since = &chosen.LastTransitionTime
 		}
-		return since == nil || p.At.Sub(since.Time) > passing.Drain
+		// Karpenter taints a node before it records the reason, and removes a taint that no command needs in its next pass.
+		return since != nil && p.At.Sub(since.Time) > passing.Drain
 	})
 }
 

@@ -60,11 +60,13 @@ func (n *nodeCase) need() *need {
 
 func (n *nodeCase) findNeed(v *placement.Verdict) *need {
 	d := &need{Need: v.Need, verdict: v, why: v.Why, reported: n.statement()}
+	if d.reported != nil && n.refutedByLaunch(d.reported, v) {
+		d.reported = nil
+	}
 	// That the pods do not fit is outdated once they do. Prices, which only Karpenter knows, are not.
 	aboutFit := d.reported != nil && (d.reported.why == placement.NoPlace || d.reported.why == placement.SeveralNodes)
 	outdated := aboutFit && v.Decision == placement.Delete
 	switch {
-
 	case d.reported != nil && !outdated:
 		d.why = d.reported.why
 	case v.Decision == placement.Needed && n.mergedWith() == nil:
@@ -82,6 +84,18 @@ func (n *nodeCase) findNeed(v *placement.Verdict) *need {
 		}
 	}
 	return d
+}
+
+// refutedByLaunch reports whether an event that no node can be launched for the pods is outdated: the simulation finds no obstacle, and the
+// NodePool has launched a node since.
+func (n *nodeCase) refutedByLaunch(s *statement, v *placement.Verdict) bool {
+	launchable := v.Why != placement.NoPlace && !slices.ContainsFunc(v.Doubts, ofPlacement)
+	if s.why != placement.NoPlace || !launchable || n.pool == nil {
+		return false
+	}
+	return slices.ContainsFunc(n.pool.Members, func(m *disruption.Node) bool {
+		return m.NodeClaim != nil && m.NodeClaim.CreationTimestamp.After(facts.LastSeen(s.Event))
+	})
 }
 
 // ofPlacement reports whether a doubt is about where pods fit, and not only about what could replace the node.
