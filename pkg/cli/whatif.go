@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -182,7 +183,7 @@ func (o *WhatIfOptions) Run(ctx context.Context) (err error) {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		r, err := diagnose.WhatIf(s, pod, nodes, diagnose.WhatIfOptions{At: o.at, Set: o.settings, AllNodes: o.selector == diagnose.AllNodesSelector})
+		r, err := diagnose.WhatIf(s, pod, nodes, diagnose.WhatIfOptions{At: o.at, Set: o.settings, AllNodes: o.selector == diagnose.AllNodesSelector, Args: o.args(nodes)})
 		if err != nil {
 			return err
 		}
@@ -193,6 +194,32 @@ func (o *WhatIfOptions) Run(ctx context.Context) (err error) {
 		return err
 	}
 	return o.checkFailOn(reports)
+}
+
+// args ask the same question again. There are none for a manifest from standard input, which a command cannot repeat.
+func (o *WhatIfOptions) args(nodes []string) (args []string) {
+	if slices.Contains(o.manifests.files, "-") {
+		return nil
+	}
+	for _, name := range o.pods {
+		args = append(args, "pod/"+name)
+	}
+	for _, file := range o.manifests.files {
+		args = append(args, "-f", file)
+	}
+	if o.manifests.recursive {
+		args = append(args, "-R")
+	}
+	if o.namespaceFlag != "" {
+		args = append(args, "-n", o.namespaceFlag)
+	}
+	for _, setting := range o.set {
+		args = append(args, "--set", setting)
+	}
+	if o.selector != "" {
+		return append(args, "-l", o.selector)
+	}
+	return append(args, "--node", strings.Join(nodes, ","))
 }
 
 // request is what is wanted of a cluster. The namespace is from then on the one

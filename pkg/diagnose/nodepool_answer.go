@@ -15,7 +15,7 @@ import (
 func describePool(about string, pool *report.PoolSummary, findings []report.Finding, lead int, out *check.Draft) {
 	of := func(nodes int) string { return fmt.Sprintf("%d of %s", nodes, check.Plural(pool.Now.Nodes, "node")) }
 	f := findings[lead]
-	blocked := scaledown.CountNodes(pool, func(v report.NodeVerdict) bool { return slices.Contains(v.Blockers, f.Code) })
+	blocked := blockedBy(pool, f.Code)
 	headline := ""
 	switch format := scaledown.BlockerHeadline(f.Code); {
 	case format != "" && blocked > 0:
@@ -55,6 +55,18 @@ func describePool(about string, pool *report.PoolSummary, findings []report.Find
 			findings[i].Repeats = true
 		}
 	}
+}
+
+// blockedBy counts the nodes with a blocker, but no more than the table of causes, which lists a node group's needed node under its need.
+func blockedBy(pool *report.PoolSummary, code report.Code) int {
+	blocked := scaledown.CountNodes(pool, func(v report.NodeVerdict) bool { return slices.Contains(v.Blockers, code) })
+	listed := 0
+	for _, cause := range pool.Causes {
+		if cause.Code == code {
+			listed += cause.Nodes
+		}
+	}
+	return min(blocked, cmp.Or(listed, blocked))
 }
 
 // mayFreeNodes reports whether the shown fix has edits that are not known to be futile.

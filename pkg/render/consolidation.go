@@ -19,7 +19,7 @@ func (p *page) poolCauses(r report.Report) bool {
 	}
 	const width = len("NODES")
 	p.blank()
-	p.line(2, p.palette.strong, "NODES  KEPT BY")
+	p.line(2, p.palette.strong, causesHeading(r.Pool))
 	causes := r.Pool.Causes
 	if len(causes) > maxPoolCauses {
 		causes = causes[:maxPoolCauses-1]
@@ -31,6 +31,19 @@ func (p *page) poolCauses(r report.Report) bool {
 		p.hanging(strings.Repeat(" ", width+2), countOf(more, "more cause")+": add -o wide")
 	}
 	return true
+}
+
+// causesHeading explains rows that add up to more nodes than the pool has.
+func causesHeading(pool *report.PoolSummary) string {
+	const heading = "NODES  KEPT BY"
+	listed := 0
+	for _, c := range pool.Causes {
+		listed += c.Nodes
+	}
+	if listed > pool.Now.Nodes {
+		return heading + " (rows overlap)"
+	}
+	return heading
 }
 
 // headlineHasOnlyCause reports whether the pool has a single cause, which the answer already states for the whole NodePool.

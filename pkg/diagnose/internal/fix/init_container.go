@@ -24,6 +24,7 @@ func ReuseInitCPUs(h managers.InitHold) report.Remedy {
 			}
 		}
 	}
-	return report.Remedy{Summary: "Give the init container the same CPU request as the first app container, or a fractional request.", Effect: effect,
+	return report.Remedy{Summary: "Give the init container the same CPU request as the first app container.", Effect: effect,
+		Instead:  []string{"Give the init container a fractional request of CPU."},
 		Cautions: report.Warn(report.CautionNote, "A fractional request keeps the pod Guaranteed as long as requests equal limits.")}
 }

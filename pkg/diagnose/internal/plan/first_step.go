@@ -208,7 +208,7 @@ func (s *search) advice(st step) *Step {
 	r = completed(r, s.start, st.outcome)
 	out := &Step{Remedy: report.Remedy{Steps: st.steps, Risk: r.Risk, Cautions: r.Warnings}, Saves: r.Saves, Starts: st.world.Starts()}
 	if first := st.fixes[0]; len(r.Changes) > 1 {
-		out.Summary = "Make these changes together: " + byTarget(r.Changes, st.fixes) + "."
+		out.Summary = "In one step, change " + check.Join(s.byTarget(st.fixes)) + "."
 	} else {
 		out.Summary, out.Short = cmp.Or(first.advice, check.Sentence(r.Summary)+"."), first.action
 	}
@@ -221,20 +221,28 @@ func (s *search) advice(st step) *Step {
 	return out
 }
 
-// byTarget joins the changes of a step, and names an object once for all of its changes.
-func byTarget(changes []string, fixes []*proposal) string {
-	changes = slices.Clone(changes)
-	first := map[string]int{}
+// byTarget names each object of a step once, with all of its changes. Workloads whose requests are lowered are counted.
+func (s *search) byTarget(fixes []*proposal) (out []string) {
+	var targets, lowered []string
+	actions := map[string][]string{}
 	for _, f := range fixes {
-		i := slices.Index(changes, f.summary())
-		if i < 0 {
+		if s.sizingOf[f] != nil {
+			lowered = append(lowered, f.target)
 			continue
 		}
-		if earlier, seen := first[f.target]; seen {
-			changes[earlier], changes[i] = changes[earlier]+", and "+f.action, ""
-		} else {
-			first[f.target] = i
+		if actions[f.target] == nil {
+			targets = append(targets, f.target)
 		}
+		actions[f.target] = append(actions[f.target], f.action)
 	}
-	return strings.Join(slices.DeleteFunc(changes, func(text string) bool { return text == "" }), "; ")
+	for _, target := range targets {
+		out = append(out, target+" ("+strings.Join(actions[target], "; ")+")")
+	}
+	switch len(lowered) {
+	case 0:
+		return out
+	case 1:
+		return append(out, lowered[0]+" (lower requests)")
+	}
+	return append(out, check.Plural(len(lowered), "workload")+" (lower requests)")
 }

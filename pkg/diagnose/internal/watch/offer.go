@@ -132,6 +132,7 @@ func verified(c *facts.Pod, r report.Remedy) (workload.Ref, bool) {
 	if o == nil {
 		return ref, len(r.Settings) > 0 && metav1.GetControllerOfNoCopy(c.Object) == nil
 	}
-	changes := len(r.Settings) > 0 || r.Values != nil || slices.ContainsFunc(edits, func(e change.Edit) bool { return e.Object == o.Object })
+	sizesPods := func(e change.Edit) bool { return e.Object == o.Object || e.Kind == "VerticalPodAutoscaler" }
+	changes := len(r.Settings) > 0 || r.Values != nil || slices.ContainsFunc(edits, sizesPods)
 	return refOf(o.Object), changes && o.Kind != workload.Job.Kind
 }

@@ -262,8 +262,9 @@ func (n *nodeView) stopLoop(g refusedGroup) report.Remedy {
 	stop := report.Remedy{Summary: "Scale the workload down until the cause is fixed.", Effect: "Run explain on one of the rejected pods to see the cause."}
 	ref, known := workload.Of(&last.ObjectMeta)
 	if !known || g.namespace == metav1.NamespaceSystem || !slices.Contains([]string{workload.Deployment.Kind, workload.ReplicaSet.Kind, workload.StatefulSet.Kind}, ref.Kind.Kind) {
-		return report.Remedy{Summary: "Free capacity on the node, or change the pods' requests. Run explain on a rejected pod to see which resource is short.",
-			Steps: change.ExplainPod(last.Namespace, last.Name)}
+		return report.Remedy{Summary: "Run explain on a rejected pod to see which resource is short, then free capacity on the node.",
+			Instead: []string{"Lower the pods' requests."},
+			Steps:   change.ExplainPod(last.Namespace, last.Name)}
 	}
 	stop.Steps = change.Scale(objectOf(ref), 0)
 	stop.Warn(report.CautionAvailability, "Scaling down also stops the running replicas.")

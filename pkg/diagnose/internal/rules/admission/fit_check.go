@@ -237,18 +237,18 @@ func (n *nodeView) fitRefusal(misfits []misfit, pod *corev1.Pod, subject report.
 			f.Figures = []report.Figure{{Name: "requests", Share: &share, Text: fmt.Sprintf("pods on the node request %s of %s", m.rounded(m.used), m.rounded(m.allocatable)) + " allocatable"}}
 		}
 		f.Arithmetic = fmt.Sprintf("%s + %s = %s > %s; %s left", m.amount(m.used), m.amount(m.requested), m.sum(), m.amount(m.allocatable), m.amount(max(left, 0)))
-		less := fmt.Sprintf("Request at most %s of %s, or lower the requests of other pods on the node.", m.amount(left), m.resource)
+		less, instead := fmt.Sprintf("Request at most %s of %s.", m.amount(left), m.resource), "Lower the requests of other pods on the node."
 		if left <= 0 {
-			less = fmt.Sprintf("Lower the %s requests of other pods on the node, or use another node.", m.resource)
+			less, instead = fmt.Sprintf("Lower the %s requests of other pods on the node.", m.resource), "Use another node."
 		}
 		if size, huge := strings.CutPrefix(string(m.resource), corev1.ResourceHugePagesPrefix); huge && m.allocatable == 0 {
 			f.Headline = fmt.Sprintf("%s has no allocatable huge pages of size %s", n.Name, size)
-			less = "Restart the kubelet, which counts huge pages only at startup. If HugePages_Total in /proc/meminfo is 0, set vm.nr_hugepages first."
+			less, instead = "Restart the kubelet, which counts huge pages only at startup. If HugePages_Total in /proc/meminfo is 0, set vm.nr_hugepages first.", ""
 		}
 		if i := slices.IndexFunc(misfits, misfit.isPredicate); i >= 0 {
-			less = fmt.Sprintf("Use another node. A smaller request does not help here: %s.", fitHeadline(misfits[i].reason, n.Name))
+			less, instead = fmt.Sprintf("Use another node. A smaller request does not help here: %s.", fitHeadline(misfits[i].reason, n.Name)), ""
 		}
-		f.Remedies = []report.Remedy{{Summary: less}}
+		f.Remedies = []report.Remedy{report.Remedy{Summary: less}.WithInstead(instead)}
 	}
 	f.Reason, f.Key = rejectionIdentity(corev1.PodStatus{Reason: m.reason})
 	f.Key, f.ShortFix = cmp.Or(m.key, f.Key), predicateFixes[m.reason]
@@ -314,11 +314,11 @@ func (n *nodeView) predicateRemedies(m misfit, pod *corev1.Pod) []report.Remedy 
 		if pod.Spec.OS != nil {
 			system = string(pod.Spec.OS.Name)
 		}
-		return []report.Remedy{{Summary: fmt.Sprintf("Select %s nodes in the pod template (nodeSelector kubernetes.io/os), or correct spec.os.", system), Steps: change.Inspect("", "get", "nodes", "-L", corev1.LabelOSStable)}}
+		return []report.Remedy{{Summary: fmt.Sprintf("Select %s nodes in the pod template (nodeSelector kubernetes.io/os).", system), Instead: []string{"If the pod is built for this node, correct spec.os."}, Steps: change.Inspect("", "get", "nodes", "-L", corev1.LabelOSStable)}}
 	case "TaintToleration":
 		bypass := " Either spec.nodeName bypassed the scheduler, or the taint was added after scheduling."
 		taint := cmp.Or(m.key, "the taint")
-		return []report.Remedy{{Summary: fmt.Sprintf("Add a toleration for %s to the pod template, or remove the taint from the node.%s", taint, bypass)}}
+		return []report.Remedy{{Summary: fmt.Sprintf("Add a toleration for %s to the pod template.%s", taint, bypass), Instead: []string{"Remove the taint from the node."}}}
 	}
 	if m.reason == "NodeAffinity" {
 		var lacks []string
@@ -329,7 +329,7 @@ func (n *nodeView) predicateRemedies(m misfit, pod *corev1.Pod) []report.Remedy 
 		}
 		if len(lacks) == 1 && slices.Contains(ownLabels, lacks[0]) {
 			key, value := lacks[0], pod.Spec.NodeSelector[lacks[0]]
-			return append(out, report.Remedy{Summary: fmt.Sprintf("Use a node with %s=%s, or remove that selector from the pod. The label describes the node and should not be changed.", key, value)})
+			return append(out, report.Remedy{Summary: fmt.Sprintf("Use a node with %s=%s. The label describes the node and should not be changed.", key, value), Instead: []string{"Remove that selector from the pod."}})
 		}
 		if len(lacks) == 1 {
 			summary, instead := "Restore the label if the node should have it.", ""
@@ -341,7 +341,7 @@ func (n *nodeView) predicateRemedies(m misfit, pod *corev1.Pod) []report.Remedy 
 				Steps: change.Label(change.Node(n.Name), map[string]string{lacks[0]: pod.Spec.NodeSelector[lacks[0]]})}.WithInstead(instead))
 		}
 	}
-	return append(out, report.Remedy{Summary: "Change the pod's selector, affinity, ports or tolerations, or the node's labels or taints."})
+	return append(out, report.Remedy{Summary: "Change the pod's selector, affinity, ports or tolerations to match the node.", Instead: []string{"Change the node's labels or taints."}})
 }
 
 // isCritical: the kubelet makes room for such a pod (kubelettypes.IsCriticalPod).

@@ -37,7 +37,7 @@ func nodeWouldHang(n *nodeView) []report.Finding {
 		field, value := managers.CPUReservationField(&n.Config)
 		f.Because = append(f.Because, n.ConfigEvidence(field, value, ""))
 		f.Headline = "the kubelet hangs at startup while choosing its reserved CPUs"
-		f.Remedies = []report.Remedy{{Summary: "List the reserved CPUs in reservedSystemCPUs, or remove distribute-cpus-across-numa.", Effect: fmt.Sprintf("Kubelet 1.%d then has no CPUs to distribute at startup.", n.Rules.Minor),
+		f.Remedies = []report.Remedy{{Summary: "Remove the policy option distribute-cpus-across-numa.", Instead: []string{"To keep the option, list the reserved CPUs in reservedSystemCPUs."}, Effect: fmt.Sprintf("Kubelet 1.%d then has no CPUs to distribute at startup.", n.Rules.Minor),
 			Steps: change.KubeletConfig(n.Name, change.Field(nil, "cpuManagerPolicyOptions", "distribute-cpus-across-numa"))}}
 		nodefix.CheckStart(n.managers, &f.Remedies[0], fault)
 		f.Reason, f.ShortFix = "ReservedCPUDistribution", "set reservedSystemCPUs"
@@ -145,6 +145,6 @@ func (n *nodeView) crashFinding(p *corev1.Pod, crash error) report.Finding {
 	}
 	f.Headline = fmt.Sprintf("the kubelet's next start would fail on pod %s/%s", p.Namespace, p.Name)
 	f.Reason, f.ShortFix = "Readmission", "move the pod"
-	f.Remedies = []report.Remedy{{Summary: "Cordon the node and move the pod before the kubelet restarts, or remove the policy option that triggers the bug.", Steps: change.Cordon(n.Name)}}
+	f.Remedies = []report.Remedy{{Summary: "Cordon the node and move the pod before the kubelet restarts.", Instead: []string{"Remove the policy option that triggers the bug."}, Steps: change.Cordon(n.Name)}}
 	return f
 }

@@ -169,7 +169,8 @@ func readmissionRefused(c *podView) []report.Finding {
 	f.Remedies[0].Effect = "The containers were killed, and their CPUs return to the shared pool."
 	if c.smtCheckedFirst() {
 		f.Remedies = append(f.Remedies, report.Remedy{
-			Summary: "Drain the node before restarting the kubelet, or keep enough whole cores free for the largest exclusive container. Kubelet 1.37 fixes this.",
+			Summary: "Drain the node before restarting the kubelet. Kubelet 1.37 fixes this.",
+			Instead: []string{"To restart the kubelet without a drain, keep enough whole cores free for the largest exclusive container."},
 		})
 	} else {
 		f.Remedies = append(f.Remedies, report.Remedy{Summary: "Drain the node before restarting the kubelet with different policies, options, reservations, labels or version."})

@@ -275,11 +275,11 @@ func (n *nodeView) neverAnswered(a *admissionReplay, subject report.Subject) rep
 		{Source: a.source, Field: "spec.containers[].resources.requests", Value: requestsText(a.pod.Pod), Means: "input to the replay"},
 		n.ConfigEvidence("cpuManagerPolicyOptions", optionsText(a.from.Config.Kubelet.CPUManagerPolicyOptions), means),
 	}
-	f.Remedies = []report.Remedy{{Summary: "Keep the pod off this node. Change its CPU or memory request, or the CPU Manager policy options."}}
+	f.Remedies = []report.Remedy{{Summary: "Keep the pod off this node.", Instead: []string{"Change the pod's CPU or memory request."}}}
 	if size, lacks := a.lacksPageSize(); lacks && crash != nil {
 		f.Because[1] = n.ConfigEvidence("memoryManagerPolicy", "Static", means)
 		f.Figures = []report.Figure{report.FigureCause.Row(fmt.Sprintf("The pod requests %s, which the Static memory manager does not have on every NUMA node.", size))}
-		f.Remedies[0].Summary = "Keep the pod off this node, or request a huge page size that the node has."
+		f.Remedies[0].Instead = []string{"Request a huge page size that the node has."}
 	}
 	if a.answeredBy("1.38") {
 		f.Remedies = append(f.Remedies, report.Instead("Upgrade the kubelet to 1.38, which fixes this bug."))

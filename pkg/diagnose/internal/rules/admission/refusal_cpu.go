@@ -152,7 +152,7 @@ func (n *nodeView) podPoolEmpty(a *admissionReplay, subject report.Subject) repo
 		f.Figures = []report.Figure{{Name: "pod", Text: fmt.Sprintf("%s in total, allocated to %s", check.Plural(a.requests.CPUs, "CPU"), check.Join(terms))}}
 		f.Arithmetic = fmt.Sprintf("pod-level cpu %d − (%s) = %d", a.requests.CPUs, strings.Join(terms, " + "), a.requests.CPUs-sum)
 	}
-	f.Remedies = []report.Remedy{{Summary: "Raise the pod-level requests and limits above the sum of the exclusive containers, or give every container exclusive CPUs."}}
+	f.Remedies = []report.Remedy{{Summary: "Raise the pod-level requests and limits above the sum of the exclusive containers.", Instead: []string{"Give every container exclusive CPUs."}}}
 	return f
 }
 

@@ -152,7 +152,7 @@ func (c *podView) neverFits(f *report.Finding, m misfit) (report.Remedy, bool) {
 	f.Reason, f.ShortFix = facts.ExceedsAllocatable, "lower the request"
 	left := m.allocatable - m.used
 	if left <= 0 {
-		return report.Remedy{Summary: fmt.Sprintf("Use a larger node, or request at most %s of %s and free that much.", m.rounded(most), m.resource)}, true
+		return report.Remedy{Summary: "Use a larger node."}.WithInstead(fmt.Sprintf("To stay on this node, request at most %s of %s and free that much.", m.rounded(most), m.resource)), true
 	}
 	var asking []facts.Container
 	for _, k := range c.Containers() {

@@ -50,7 +50,7 @@ func (a *admissionReplay) markNeverFits(f *report.Finding) bool {
 func onLargerNode(c *facts.Pod) report.Remedy {
 	r := elsewhere(c)
 	if !r.Steps.Runnable() {
-		return report.Remedy{Summary: "Lower the pod's requests, or exclude this machine type. A DaemonSet pod cannot move to another node, and freeing capacity does not help."}
+		return report.Remedy{Summary: "Lower the pod's requests. A DaemonSet pod cannot move to another node, and freeing capacity does not help.", Instead: []string{"Exclude this machine type from the DaemonSet."}}
 	}
 	r.Summary = fmt.Sprintf("Run the pod on a larger machine type: freeing capacity on node %s does not help. This finds a node that admits it (runs a debug pod on each node):", c.Node.Name)
 	return r

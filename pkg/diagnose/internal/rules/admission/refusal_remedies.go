@@ -206,7 +206,7 @@ func admittedWithSetting() *report.Check {
 func elsewhere(c *facts.Pod) report.Remedy {
 	pod := c.Object
 	if owner := metav1.GetControllerOfNoCopy(pod); owner != nil && owner.Kind == "DaemonSet" {
-		return report.Remedy{Summary: "Free capacity on this node, or lower the pod's requests. A DaemonSet pod cannot move to another node."}
+		return report.Remedy{Summary: "Free capacity on this node. A DaemonSet pod cannot move to another node.", Instead: []string{"Lower the pod's requests."}}
 	}
 	selector := AllNodesSelector
 	if o := c.Node.Object; o != nil && o.Labels[corev1.LabelOSStable] == "" && o.Labels["beta."+corev1.LabelOSStable] != "" { // before 1.14

@@ -156,10 +156,11 @@ func shortageRule(s Shortage) resizeRule {
 	case s.Resource == string(corev1.ResourcePods):
 	case r.never:
 		r.reason, r.shortFix = "ExceedsAllocatable", "lower the request"
-		r.remedies = []report.Remedy{{Summary: "Request no more than the node's allocatable, or recreate the pod on a larger node."}}
+		r.remedies = []report.Remedy{{Summary: "Request no more than the node's allocatable.", Instead: []string{"Recreate the pod on a larger node."}}}
 	default:
-		r.remedies = []report.Remedy{{Summary: "Move other pods off the node, or request less. The kubelet retries when capacity is freed, and every 3 minutes.",
-			Effect: "Without free capacity the resize stays pending. A recreated pod can be scheduled on another node."}}
+		r.remedies = []report.Remedy{{Summary: "Move other pods off the node. The kubelet retries when capacity is freed, and every 3 minutes.",
+			Instead: []string{"Request less in the resize."},
+			Effect:  "Without free capacity the resize stays pending. A recreated pod can be scheduled on another node."}}
 	}
 	return r
 }

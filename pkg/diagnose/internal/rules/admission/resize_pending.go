@@ -133,7 +133,7 @@ func (c *podView) resizeInProgress(cond corev1.PodCondition) report.Finding {
 	if cond.Type == "resize" && len(f.Remedies) == 0 && len(lag) == 0 {
 		f.Headline = "the resize was accepted, but the kubelet does not complete it"
 		f.Summary += " Before 1.33, a resize can stay in progress forever if only requests change or a limit is missing, because the runtime does not report requests."
-		f.Remedies = []report.Remedy{{Summary: "Recreate the pod with the new resources, or upgrade the kubelet. Before 1.33, a resize can get stuck if only requests change or a limit is missing."}}
+		f.Remedies = []report.Remedy{{Summary: "Recreate the pod with the new resources. Before 1.33, a resize can get stuck if only requests change or a limit is missing.", Instead: []string{"To resize in place, upgrade the kubelet."}}}
 	}
 	if len(f.Remedies) == 0 {
 		f.Remedies = []report.Remedy{{Summary: "Wait and check again. The kubelet resizes memory before CPU, the pod's cgroup first when growing and the containers first when shrinking."}}
@@ -162,11 +162,12 @@ var resizeErrors = signatures.Load("resize-errors")
 func errorRemedies(reason report.Reason) []report.Remedy {
 	if reason == limitBelowUsage {
 		return []report.Remedy{{
-			Summary: "Reduce the container's memory usage, set a limit above its usage, or recreate the pod.",
+			Summary: "Set a limit above the container's memory usage.",
+			Instead: []string{"To get the lower limit, recreate the pod."},
 			Effect:  "The kubelet does not set a limit below memory.current, which includes page cache. Cache alone can block the resize.",
 		}}
 	}
-	return []report.Remedy{{Summary: "Look for the failed write in the kubelet and runtime logs, or recreate the pod instead of resizing it."}}
+	return []report.Remedy{{Summary: "Look for the failed write in the kubelet and runtime logs.", Instead: []string{"Recreate the pod with the new resources."}}}
 }
 
 // lagFile is a cgroup file that has not the value of the granted resources.

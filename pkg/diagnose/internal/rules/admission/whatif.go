@@ -36,6 +36,8 @@ type WhatIfOptions struct {
 	Set facts.Settings
 	// AllNodes are asked already.
 	AllNodes bool
+	// Args are the arguments of a whatif that asks the same question. With them, a hint for missing data is a complete command.
+	Args []string
 }
 
 // WhatIf asks each of the nodes whether its kubelet would admit the pod now.
@@ -91,7 +93,7 @@ func (sim Simulator) WhatIf(s *snapshot.Snapshot, t Template, nodes []string, o 
 	if len(o.Set) > 0 {
 		was = nil // the nodes do not have these settings
 	}
-	r.Findings, r.Answer = sim.question(s, r, answers, was).Answer()
+	r.Findings, r.Answer = sim.question(s, r, answers, was, o.Args).Answer()
 	return r, nil
 }
 
@@ -101,7 +103,7 @@ func dropAskNodes(findings []report.Finding) {
 		f := &findings[i]
 		left := slices.DeleteFunc(slices.Clone(f.Remedies), asksNodes)
 		if len(left) == 0 && len(f.Remedies) > 0 {
-			left = []report.Remedy{{Summary: "Lower the pod's requests, or free capacity on a node. Use -o wide to see what each node lacks."}}
+			left = []report.Remedy{{Summary: "Free capacity on a node. Use -o wide to see what each node lacks."}, report.Instead("Lower the pod's requests.")}
 		}
 		f.Remedies = left
 	}

@@ -7,6 +7,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -51,7 +52,7 @@ func (a nodeAnswer) drawbacks() []string {
 }
 
 // question asks whether the pod would be admitted, and where. A pod that was rejected elsewhere can be recreated where it is admitted.
-func (sim Simulator) question(s *snapshot.Snapshot, r report.Report, nodes []nodeAnswer, was *corev1.Pod) check.Question {
+func (sim Simulator) question(s *snapshot.Snapshot, r report.Report, nodes []nodeAnswer, was *corev1.Pod, args []string) check.Question {
 	q := check.Question{
 		Run: func() []report.Finding { return r.Findings },
 		Tiers: func(ranking check.Ranking) []check.Tier {
@@ -62,8 +63,13 @@ func (sim Simulator) question(s *snapshot.Snapshot, r report.Report, nodes []nod
 				return 1
 			})
 		},
-		Gaps:     func() []report.Gap { return r.Gaps },
-		Describe: func(findings []report.Finding, _ int, d *check.Draft) { describeWhatIf(findings, nodes, was, d) },
+		Gaps: func() []report.Gap { return r.Gaps },
+		Describe: func(findings []report.Finding, _ int, d *check.Draft) {
+			describeWhatIf(findings, nodes, was, d)
+			if len(args) > 0 {
+				d.Again = change.Plugin("whatif").Flags(args...)
+			}
+		},
 	}
 	if was != nil && canBeMadeOn(was) {
 		q.Combine = append(q.Combine, func(findings []report.Finding) []report.Finding {

@@ -43,7 +43,7 @@ func (c *podView) markPredicted(f *report.Finding) {
 		}
 	}
 	if slices.ContainsFunc(f.Remedies, actsOnPod) {
-		f.Remedies = append([]report.Remedy{{Summary: "Try other nodes, or wait until this node has more free capacity. It has no better placement now."}}, slices.DeleteFunc(f.Remedies, actsOnPod)...)
+		f.Remedies = append([]report.Remedy{{Summary: "Try other nodes. This one has no better placement now."}, report.Instead("Wait until this node has more free capacity.")}, slices.DeleteFunc(f.Remedies, actsOnPod)...)
 	}
 }
 

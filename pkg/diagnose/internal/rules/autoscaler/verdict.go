@@ -149,7 +149,7 @@ func (a *Node) notACandidate() report.Finding {
 		f.Headline = fmt.Sprintf("a node group's target size is %d, but it has %s", g.Target, check.Plural(g.Health.Total, "node"))
 		f.Because = append(f.Because, a.groupField(*g, "health.cloudProviderTarget", fmt.Sprint(g.Target), fmt.Sprintf("%d nodes are registered, and no scale-up is in progress", g.Health.Total)))
 		cause = fmt.Sprintf("If Cluster Autoscaler cannot correct the target of %s, it skips scale-down. It has had no candidates for %s.", f.Key, age)
-		fix = "Search " + a.log() + ` for "Failed to fix node group sizes". Set the group's size at the provider to its number of nodes, or restart the autoscaler.`
+		fix = "Search " + a.log() + ` for "Failed to fix node group sizes". Set the group's size at the provider to its number of nodes. If the error persists, restart the autoscaler.`
 	}
 	f.Summary, f.Figures = f.Summary+" "+cause, []report.Figure{report.FigureCause.Row(cause)}
 	f.Remedies = []report.Remedy{{Summary: fix, Steps: a.Logs()}}

@@ -40,7 +40,8 @@ const leastForNoneHeadline = "the runtime limits it to 10m, although it should h
 
 // otherRuntime fixes that. A new pod or another limit would not.
 var otherRuntime = report.Remedy{
-	Summary: "Upgrade crun and CRI-O on the node, or run the pod with runc. This runtime would set the same quota on a new pod.",
+	Summary: "Upgrade crun and CRI-O on the node. This runtime would set the same quota on a new pod.",
+	Instead: []string{"Run the pod with runc."},
 	Effect:  "Up to kubelet 1.36, the feature gate DisableCPUQuotaWithExclusiveCPUs=false makes the kubelet set the limit as the quota.",
 }
 
@@ -110,7 +111,8 @@ func (c *Pod) limitsNotEnforced() []report.Finding {
 			f.Arithmetic = fmt.Sprintf("%d µs / %d µs = %s", m.Max.Quota, m.Max.Period, check.Cores(quota/period))
 			f.Remedies = []report.Remedy{{Summary: "Find what else writes cpu.cfs_quota_us: systemd, a node agent or a manual change."}}
 			if m.Max.Period != cgroup.DefaultPeriodUsec {
-				f.Remedies[0].Summary = "Enable the kubelet feature gate CustomCPUCFSQuotaPeriod, or keep cpuCFSQuotaPeriod at 100ms. Without the gate, the quota does not follow the period."
+				f.Remedies[0].Summary = "Enable the kubelet feature gate CustomCPUCFSQuotaPeriod. Without it, the quota does not follow the period."
+				f.Remedies[0].Instead = []string{"Set cpuCFSQuotaPeriod back to 100ms."}
 			}
 		default:
 			continue

@@ -81,7 +81,7 @@ func (c *Pod) belowFloor(subject report.Subject, what, field string, milli int64
 	f.Because = append([]report.Evidence{c.PodField(field, limit, "the limit")}, source...)
 	f.Arithmetic = fmt.Sprintf("%dm × %d µs / 1000 = %d µs, at least %d µs; %d µs / %d µs = %s", milli, period, milli*int64(period)/1000, least, quota, period, check.Cores(float64(quota)/float64(period)))
 	f.Remedies = []report.Remedy{{
-		Summary: fmt.Sprintf("Set limits.cpu to the effective value, %dm, or higher.", acts),
+		Summary: fmt.Sprintf("Set limits.cpu to at least the effective value, %dm.", acts),
 		Effect:  "Behavior does not change, but the spec then matches the kernel, and sums of limits are correct.",
 	}}
 	return f, true

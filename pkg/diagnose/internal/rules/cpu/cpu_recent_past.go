@@ -82,7 +82,8 @@ func (c *Pod) withdraw(f *report.Finding, reason report.Reason, evidence []repor
 	f.Because = append(f.Because, evidence...)
 	f.Cap(report.Likely)
 	f.Remedies = []report.Remedy{{
-		Summary: "Watch the pod through a full cycle of its work, or add --since=24h to read its history from Prometheus.",
+		Summary: "Watch the pod through a full cycle of its work.",
+		Instead: []string{"To read its history from Prometheus, add --since=24h."},
 		Steps:   change.Plugin("top", "pods", c.Object.Name, "-n", c.Object.Namespace, "-w"),
 	}}
 }

@@ -167,7 +167,8 @@ func poolRemedies(p PoolState) []report.Remedy {
 		Cautions: report.Warn(report.CautionSideEffect, "That container then shares CPUs."),
 	}, {
 		Alternative: true,
-		Summary:     "Move pods of the shared pool to another node, or allocate fewer exclusive CPUs on this one.",
+		Summary:     "Move pods of the shared pool to another node.",
+		Instead:     []string{"Allocate fewer exclusive CPUs on this node."},
 		Effect:      "The pool then has the CPUs that its users request.",
 	}}
 }

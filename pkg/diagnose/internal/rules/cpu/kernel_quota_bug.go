@@ -49,7 +49,8 @@ func kernelQuotaBug(c *Pod) []report.Finding {
 		f.Arithmetic, f.Harm = m.Arithmetic(), m.Harm()
 		field, _ := c.LimitField(k.Name, corev1.ResourceCPU)
 		f.Remedies = []report.Remedy{newerKernel, {
-			Summary:  "Until then, raise " + field + ", or remove it and keep the request.",
+			Summary:  "Until then, raise " + field + ".",
+			Instead:  []string{"Until the kernel is upgraded, remove " + field + " and keep the request."},
 			Effect:   "More quota per period leaves more slices; without a quota nothing expires.",
 			Cautions: report.Warn(report.CautionSideEffect, "A limit unequal to the request makes a Guaranteed pod Burstable."),
 		}}

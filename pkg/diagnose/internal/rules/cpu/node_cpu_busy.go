@@ -118,7 +118,7 @@ func (c *Pod) fillsNode(t nodeTime, own taker) []report.Finding {
 	f := report.NewFinding(report.NodeCPUBusy, report.Likely, c.Subject(""), fmt.Sprintf("The pod uses %s of the %.3g CPUs of its node, which has no idle CPU time.", check.Cores(own.cpus), t.cpus), t.because...)
 	f.Harm = t.used / t.cpus
 	f.Headline = fmt.Sprintf("the pod itself uses %.1f of its node's %.3g CPUs, and none are idle", own.cpus, t.cpus)
-	f.Remedies = []report.Remedy{{Summary: "Run the pod on a node with more CPUs, or add replicas. If this usage is unexpected, profile the program."}}
+	f.Remedies = []report.Remedy{{Summary: "Run the pod on a node with more CPUs.", Instead: []string{"To spread the load, add replicas.", "If this usage is unexpected, profile the program."}}}
 	return []report.Finding{f}
 }
 
@@ -199,7 +199,7 @@ func (n *Node) unstolen() report.Remedy {
 			return report.Remedy{Summary: fmt.Sprintf("Use a non-burstable instance type: this %s has spent its CPU credits. On AWS you can also enable unlimited credits.", kind)}
 		}
 	}
-	return report.Remedy{Summary: "Move the VM off its overcommitted host. In a cloud, stop and start it, or use an instance type with dedicated CPUs."}
+	return report.Remedy{Summary: "Move the VM off its overcommitted host. In a cloud, stop and start it.", Instead: []string{"Use an instance type with dedicated CPUs."}}
 }
 
 // ofKubelet are services without which no pod runs, so that none of them is to be limited.
@@ -213,10 +213,10 @@ func (n *Node) lessOf(most taker) report.Remedy {
 		busiest := most.pod.Spec.Containers[0]
 		if len(most.pod.Spec.Containers) == 1 && most.cpus > busiest.Resources.Requests.Cpu().AsApproximateFloat64() {
 			amount := corev1.ResourceList{corev1.ResourceCPU: cpulimit.Quantity(most.cpus)}
-			r := fix.Change(p.Pod, busiest.Name, fmt.Sprintf("Raise requests.cpu of %s to its usage, so that the scheduler accounts for it, or set a limit.", strings.TrimPrefix(most.name, "pod ")), amount, nil)
-			return r
+			r := fix.Change(p.Pod, busiest.Name, fmt.Sprintf("Raise requests.cpu of %s to its usage, so that the scheduler accounts for it.", strings.TrimPrefix(most.name, "pod ")), amount, nil)
+			return r.WithInstead("If that pod should use less, set a limit on its CPU.")
 		}
-		return report.Remedy{Summary: fmt.Sprintf("Set a CPU limit on %s, or move it to a dedicated node.", strings.TrimPrefix(most.name, "pod "))}
+		return report.Remedy{Summary: fmt.Sprintf("Set a CPU limit on %s.", strings.TrimPrefix(most.name, "pod ")), Instead: []string{"Move that pod to a dedicated node."}}
 	case ofKubelet.MatchString(most.unit):
 		return report.Remedy{
 			Summary: fmt.Sprintf("Check the log of %s. Frequent exec probes and restarting containers are common causes of its CPU usage.", most.unit),
@@ -228,5 +228,5 @@ func (n *Node) lessOf(most taker) report.Remedy {
 			Steps:   nodefix.Shell(n.Node, change.Reads, "systemctl status "+change.Quote(most.unit)+" --no-pager"),
 		}
 	}
-	return report.Remedy{Summary: "Find the top processes on the node. Limit or move them, or add CPUs.", Steps: nodefix.Shell(n.Node, change.Reads, "top -b -n 1 | head -20")}
+	return report.Remedy{Summary: "Find the top processes on the node, and limit them.", Instead: []string{"If they need that much, add CPUs to the node."}, Steps: nodefix.Shell(n.Node, change.Reads, "top -b -n 1 | head -20")}
 }

@@ -38,8 +38,9 @@ func (n *Node) Refused() []report.Finding {
 			fmt.Sprintf("%s cannot be drained of pod %s: %d PodDisruptionBudgets select it, %s, and the eviction API always rejects such a pod.", n.Title(), name, len(h.PDBs), scaledown.Some(names)), because...)
 		f.Headline = fmt.Sprintf("%d PodDisruptionBudgets select the pod, so it cannot be evicted", len(h.PDBs))
 		f.Key = strings.Join(names, ",")
-		f.Remedies = []report.Remedy{{Summary: "Make only one PodDisruptionBudget select the pod: narrow the selectors, or delete all but one of " + scaledown.Some(names) + ".",
-			Steps: change.Inspect(h.Pod.Namespace, "get", "poddisruptionbudgets"), Effect: "the remaining PodDisruptionBudget then decides"}}
+		f.Remedies = []report.Remedy{{Summary: "Make only one PodDisruptionBudget select the pod: narrow the selectors of " + scaledown.Some(names) + ".",
+			Instead: []string{"If they are duplicates, delete all but one."},
+			Steps:   change.Inspect(h.Pod.Namespace, "get", "poddisruptionbudgets"), Effect: "the remaining PodDisruptionBudget then decides"}}
 		if n.Considered() != nil { // a blocker of the node, whose fix is simulated
 			f.Subject, f.Headline = n.Subject(), check.Headline(fmt.Sprintf("%d PodDisruptionBudgets select pod %s, so it cannot be evicted", len(h.PDBs), name))
 			f.Remedies = append(scaledown.Remedies(scaledown.Fixes(n.Cluster).DropDuplicates(h.PDBs)...), f.Remedies...)

@@ -55,7 +55,8 @@ func (n *Node) keptInZone(answer *placement.Answer, pod placement.Pod, r placeme
 	}
 	f.Arithmetic = others
 	f.Key = r.Volume
-	f.Remedies = []report.Remedy{{Summary: fmt.Sprintf("Free capacity on a node in %s, or add a node there.", scaledown.Some(r.Zones)),
+	f.Remedies = []report.Remedy{{Summary: fmt.Sprintf("Free capacity on a node in %s.", scaledown.Some(r.Zones)),
+		Instead:  []string{"Add a node in the volume's zone."},
 		Cautions: report.Warn(report.CautionPrecondition, "Moving to another zone needs a new volume and a copy of the data.")}}
 	for _, other := range pod.Reasons {
 		if other.Check == placement.Resources && other.Enough {

@@ -45,9 +45,9 @@ func evictedLocalStorage(c *facts.Pod) []report.Finding {
 			}
 			because = append(because, c.PodField(fmt.Sprintf("spec.volumes[%d].emptyDir.sizeLimit", i), size, "volume "+v.Name+mediumText(v.EmptyDir.Medium)+mountedBy(c, v.Name)))
 		}
-		remedy = report.Remedy{Summary: fmt.Sprintf("Raise the sizeLimit of volume %s, write less to it, or use a PersistentVolumeClaim.", t.Volume)}
+		remedy = report.Remedy{Summary: fmt.Sprintf("Raise the sizeLimit of volume %s.", t.Volume), Instead: []string{"Write the data to a PersistentVolumeClaim."}}
 		if t.Volume == "" {
-			headline, remedy.Summary = "an emptyDir volume exceeded its sizeLimit", "Raise the sizeLimit of the busiest emptyDir volume, write less to it, or use a PersistentVolumeClaim."
+			headline, remedy.Summary = "an emptyDir volume exceeded its sizeLimit", "Raise the sizeLimit of the busiest emptyDir volume."
 		} else if size, ok := twice(limit); ok {
 			remedy = fix.ChangeVolume(c, t.Volume, fmt.Sprintf("Raise sizeLimit to %s. Demand above the current limit is unknown, so check usage afterwards.", size.String()), size)
 			if all := resourcehelper.PodLimits(c.Object, resourcehelper.PodResourcesOptions{})[corev1.ResourceEphemeralStorage]; !all.IsZero() && all.Cmp(size) <= 0 {
@@ -73,7 +73,7 @@ func evictedLocalStorage(c *facts.Pod) []report.Finding {
 			only = of[0]
 			headline = fmt.Sprintf("the pod exceeded %s of ephemeral-storage, the limit set only on %s", limit, only)
 		}
-		remedy = moreStorage(c, only, limit, "Raise limits.ephemeral-storage of the container that writes the most, or clean up its temporary files. The kubelet does not report which container that is.")
+		remedy = moreStorage(c, only, limit, "Raise limits.ephemeral-storage of the container that writes the most. The kubelet does not report which container that is.")
 		remedy.Effect = "The sum of the containers' limits applies to the whole pod, including emptyDir volumes."
 	case eviction.ContainerStorageLimit:
 		counted = "the writable layer and logs"
@@ -87,7 +87,7 @@ func evictedLocalStorage(c *facts.Pod) []report.Finding {
 				because = append(because, c.PodField(k.Field("spec")+".resources.limits.ephemeral-storage", check.QuantityOrNone(k.Resources.Limits, corev1.ResourceEphemeralStorage), ""))
 			}
 		}
-		remedy = moreStorage(c, t.Container, limit, "Raise limits.ephemeral-storage of container "+t.Container+", write to a volume instead of the container filesystem, or log less.")
+		remedy = moreStorage(c, t.Container, limit, "Raise limits.ephemeral-storage of container "+t.Container+".")
 		remedy.Effect = "Volumes count toward the pod's total limit, but not toward a single container's limit."
 	default:
 		return nil
@@ -113,7 +113,7 @@ func evictedLocalStorage(c *facts.Pod) []report.Finding {
 func moreStorage(c *facts.Pod, container, limit, otherwise string) report.Remedy {
 	size, ok := twice(limit)
 	if !ok || container == "" {
-		return report.Remedy{Summary: otherwise}
+		return report.Remedy{Summary: otherwise}.WithInstead("Keep fewer temporary files and logs in the container.")
 	}
 	return fix.Change(c, container, fmt.Sprintf("Raise limits.ephemeral-storage to %s. Demand above the current limit is unknown, so check usage afterwards.", size.String()), nil, corev1.ResourceList{corev1.ResourceEphemeralStorage: size})
 }

@@ -93,7 +93,7 @@ func evictedFinding(c *facts.Pod, t nodepressure.Eviction) report.Finding {
 	f.Because = append(f.Because, noOOM(c)...)
 	f.Remedies = evictionRemedies(c.Node, t)
 	if t.Resource == string(corev1.ResourceMemory) && len(t.Consumers) == 0 && t.Threshold != "" && signal != nodepressure.SignalAllocatable && alloc.QOSClass(c.Object, c.Rules) == corev1.PodQOSGuaranteed {
-		f.Remedies = []report.Remedy{{Summary: "Free or add node memory, lower the eviction threshold, or raise the pod's priority. A Guaranteed pod is evicted only because of other usage, such as system services."}}
+		f.Remedies = []report.Remedy{{Summary: "Free memory on the node. A Guaranteed pod is evicted only because of other usage, such as system services.", Instead: []string{"To have other pods evicted first, raise the pod's priority.", "If the eviction threshold is higher than the node needs, lower it."}}}
 	}
 	if since := clearedAt(c.Node, corev1.NodeConditionType(t.Conditions)); since.After(c.Object.CreationTimestamp.Time) && len(nodepressure.Reported(c.Node)) == 0 {
 		f.Figures = append(f.Figures, report.Figure{Name: "note", Text: "the pressure cleared at " + c.Clocks([]time.Time{since})})
@@ -243,7 +243,8 @@ func evictionRemedies(n *facts.Node, t nodepressure.Eviction) []report.Remedy {
 			return []report.Remedy{{Summary: "Find the pod that leaks processes or threads. Until then, the node admits only critical pods.", Effect: effect}}
 		}
 		return []report.Remedy{{
-			Summary: "Set requests.memory on the pod, or wait for the pressure to clear. Under MemoryPressure, the node rejects only BestEffort pods.",
+			Summary: "Set requests.memory on the pod. Under MemoryPressure, the node rejects only BestEffort pods.",
+			Instead: []string{"Recreate the pod after the pressure has cleared."},
 			Effect:  effect,
 		}}
 	case t.Resource == "memory":
@@ -286,7 +287,7 @@ func ownDoing(t nodepressure.Eviction) (report.Remedy, bool) {
 	case "pids":
 		return report.Remedy{Summary: fmt.Sprintf("Find what starts so many processes or threads in %s. Set podPidsLimit in the kubelet configuration so that one pod cannot use all PIDs.", k.Name)}, true
 	case "inodes":
-		return report.Remedy{Summary: fmt.Sprintf("Make %s create fewer files on the node's disk, delete old files, or move them to a dedicated volume.", k.Name)}, true
+		return report.Remedy{Summary: fmt.Sprintf("Make %s keep fewer files on the node's disk.", k.Name), Instead: []string{"Move the files to a dedicated volume."}}, true
 	}
 	return report.Remedy{}, false
 }

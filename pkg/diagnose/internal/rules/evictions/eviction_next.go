@@ -94,7 +94,7 @@ func evictionNextFinding(n *facts.Node, p nodepressure.Pressure, q evictionQueue
 		n.Gaps.AddError("nodes/"+n.Name+"/stats-summary.json", statsErr(n), "the ranking uses cgroup stats instead of the kubelet's stats", facts.KubeletFix(statsErr(n), "/stats/summary"))
 	}
 	f.Remedies = []report.Remedy{{
-		Summary: "Set requests close to actual usage, or raise this pod's priority. Pods above their requests are evicted first.",
+		Summary: "Set requests close to actual usage. Pods above their requests are evicted first.",
 		Effect:  "The kubelet evicts one pod every 10s: first pods without stats (no running container), then pods above their request, then by lower priority, then by larger excess.",
 	}}
 	if own := newBarePod(n, pod); next.Exceeds() && own.OnlyContainerName() != "" {
@@ -111,7 +111,8 @@ func evictionNextFinding(n *facts.Node, p nodepressure.Pressure, q evictionQueue
 	if nodepressure.ConditionOf(p.Name) == corev1.NodeDiskPressure && p.Met() {
 		f.Remedies = append([]report.Remedy{diskRemedy(n, p.Inodes())}, f.Remedies...)
 		if !p.Inodes() && onImageDisk(n, p) {
-			f.Remedies[0].Summary = "Enlarge the disk that holds the runtime's root directory, or move that directory. It stores images and writable container layers."
+			f.Remedies[0].Summary = "Enlarge the disk that holds the runtime's root directory. It stores images and writable container layers."
+			f.Remedies[0].Instead = []string{"Move the runtime's root directory to a larger disk."}
 		}
 	}
 	if holds, ok := diskBreakdownFigure(n); ok && p.Name == "nodefs.available" {
@@ -130,7 +131,7 @@ func evictionNextFinding(n *facts.Node, p nodepressure.Pressure, q evictionQueue
 		f.Figures, f.Because, f.Remedies = append(f.Figures, beside.figure), append(f.Because, beside.evidence), append([]report.Remedy{beside.remedy}, f.Remedies...)
 	}
 	if !next.Known {
-		f.Remedies[len(f.Remedies)-1].Summary = "Get one of the pod's containers running, or scale the workload down. A pod with no running container is evicted first, regardless of request and priority."
+		f.Remedies[len(f.Remedies)-1].Summary = "Get one of the pod's containers running. A pod with no running container is evicted first, regardless of request and priority."
 	}
 	return f
 }

@@ -73,11 +73,13 @@ func addSignal(n *facts.Node, f *report.Finding, t nodepressure.Eviction) {
 func imageDiskRemedy(n *facts.Node) report.Remedy {
 	stats, _ := n.Stats()
 	if disks, _ := eviction.DisksOf(stats); disks == eviction.ImageDisk {
-		return report.Remedy{Summary: "Enlarge the image filesystem, or run fewer or smaller images. The kubelet already deleted unused images. List them by size:",
-			Steps: nodefix.Shell(n, change.Reads, "crictl images")}
+		return report.Remedy{Summary: "Enlarge the image filesystem. The kubelet already deleted unused images. List the others by size:",
+			Instead: []string{"Run fewer or smaller images on the node."},
+			Steps:   nodefix.Shell(n, change.Reads, "crictl images")}
 	}
-	return report.Remedy{Summary: "Enlarge the image filesystem, or move what containers write to volumes. It holds images and writable layers. List the layers' sizes:",
-		Steps: nodefix.Shell(n, change.Reads, "crictl stats")}
+	return report.Remedy{Summary: "Enlarge the image filesystem. It holds images and writable layers. List the layers' sizes:",
+		Instead: []string{"Move what containers write to volumes."},
+		Steps:   nodefix.Shell(n, change.Reads, "crictl stats")}
 }
 
 // reservationRemedy is for a node that had memory to spare when its pods reached the allocatable.

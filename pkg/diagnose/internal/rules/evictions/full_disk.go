@@ -24,13 +24,15 @@ func diskRemedy(n *facts.Node, inodes bool) report.Remedy {
 	ok = ok && !slices.ContainsFunc(n.Pods, func(p corev1.Pod) bool { return string(p.UID) == pod.PodRef.UID && !facts.Active(&p) })
 	if maker, files, ok := largestInodeUser(n); ok && inodes {
 		return report.Remedy{
-			Summary: fmt.Sprintf("Make pod %s/%s create fewer files, or move them to a dedicated volume. It uses %d inodes on this disk.", maker.PodRef.Namespace, maker.PodRef.Name, files),
+			Summary: fmt.Sprintf("Make pod %s/%s create fewer files. It uses %d inodes on this disk.", maker.PodRef.Namespace, maker.PodRef.Name, files),
+			Instead: []string{"Move the files to a dedicated volume."},
 			Effect:  "Deleting the pod frees the inodes immediately.",
 		}
 	}
 	if images, ok := imagesShare(n); ok && !inodes {
 		return report.Remedy{
-			Summary: fmt.Sprintf("Delete unused images, or use larger node disks. Images use %s of this disk.", check.Bytes(images)),
+			Summary: fmt.Sprintf("Delete unused images. Images use %s of this disk.", check.Bytes(images)),
+			Instead: []string{"Use larger node disks."},
 			Steps:   nodefix.Shell(n, change.Modifies, "crictl rmi --prune").Irreversible("A deleted image has to be pulled again."),
 		}
 	}
@@ -74,7 +76,8 @@ func diskRemedy(n *facts.Node, inodes bool) report.Remedy {
 		}
 	}
 	return report.Remedy{
-		Summary: "Find what fills the node's disk, or enlarge it. If pod logs, emptyDir volumes and writable layers are small, check images and host files.",
+		Summary: "Find what fills the node's disk. If pod logs, emptyDir volumes and writable layers are small, check images and host files.",
+		Instead: []string{"Enlarge the node's disk."},
 		Steps:   diskUse(n, inodes),
 		Effect:  "The kubelet deletes unused images before it evicts. Pods below their requests.ephemeral-storage are evicted only after pods above theirs.",
 	}

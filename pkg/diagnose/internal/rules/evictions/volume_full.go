@@ -65,11 +65,13 @@ func usedUp(left, all *uint64) bool {
 // expandClaim expands the claim by half. A larger filesystem also has more inodes.
 func expandClaim(v kubeletstats.VolumeStats, what string) report.Remedy {
 	r := report.Remedy{
-		Summary: "Delete files from the volume, or expand the PersistentVolumeClaim if its StorageClass allows it.",
+		Summary: "Expand the PersistentVolumeClaim, if its StorageClass allows it.",
+		Instead: []string{"Delete files from the volume."},
 		Effect:  "Most storage drivers expand a volume while the pod is running.",
 	}
 	if what == "inodes" {
-		r.Summary = "Delete small files from the volume, or expand the PersistentVolumeClaim if its StorageClass allows it. A larger volume has more inodes."
+		r.Summary = "Expand the PersistentVolumeClaim, if its StorageClass allows it. A larger volume has more inodes."
+		r.Instead = []string{"Delete small files from the volume."}
 	}
 	if v.Capacity != nil && *v.Capacity > 0 && *v.Capacity < 1<<60 {
 		const gi = 1 << 30

@@ -24,7 +24,7 @@ func budgetInert(p *Pool) []report.Finding {
 		var proof report.Evidence
 		switch {
 		case b.IsInert():
-			why, remedy = "its reasons list is empty", "Omit reasons to limit every reason, or list the reasons to limit."
+			why, remedy = "its reasons list is empty", "List the reasons to limit. Without the field, the budget limits every reason."
 			proof = p.Field(budgetPath(i, "reasons"), "[]", "an empty list applies to no reason; an absent one to all")
 		case b.NeverActive():
 			reason = "NoDuration"
@@ -113,6 +113,6 @@ func (p *Pool) nodesOmitted(i int) []report.Finding {
 		p.Field(budgetPath(i, "nodes"), "(absent)", "the API server sets it to 10%"))
 	f.Headline = fmt.Sprintf("disruption budget [%d] omits nodes, so it allows 10%% instead of blocking", i)
 	f.Reason, f.Key, f.ShortFix = "NodesOmitted", budgetPath(i, ""), "set the budget's nodes"
-	f.Remedies = []report.Remedy{{Summary: `Set nodes: "0" to block disruption, or nodes: "10%" if the default is intended.`}}
+	f.Remedies = []report.Remedy{{Summary: `To block disruption, set nodes: "0".`}, report.Instead(`If the default is intended, set nodes: "10%".`)}
 	return []report.Finding{f}
 }

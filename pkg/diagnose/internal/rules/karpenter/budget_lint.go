@@ -36,7 +36,7 @@ func budgetNeverFires(p *Pool) []report.Finding {
 			p.Field(budgetPath(i, "schedule"), *b.Schedule, "matches no date"))
 		f.Headline = fmt.Sprintf("schedule %q never matches, so its budget of %s always applies", check.Cut(*b.Schedule, 30), check.Cut(b.Nodes, 12))
 		f.Key = budgetPath(i, "")
-		f.Remedies = []report.Remedy{{Summary: "Use a day that exists in that month, or remove the disruption budget.", Steps: p.openEditor()}}
+		f.Remedies = []report.Remedy{{Summary: "Use a day that exists in that month.", Instead: []string{"If the disruption budget is not needed, remove it."}, Steps: p.openEditor()}}
 		out = append(out, f)
 	}
 	return out

@@ -112,8 +112,9 @@ func (n *nodeCase) keepsBeingNominated(e corev1.Event) []report.Finding {
 		fmt.Sprintf("Karpenter found %s nominated for pending pods %d times in %s, and each nomination blocks disruption.", lowerTitle(n), e.Count, scaledown.Span(span)),
 		n.EventEvidence(e, "Karpenter keeps planning new pods onto the node"))
 	f.Reason, f.Headline = "RepeatedlyNominated", fmt.Sprintf("the node keeps being nominated for pending pods: %d times in %s", e.Count, scaledown.Span(span))
-	f.Remedies = []report.Remedy{{Summary: "Look for a pod that stays Pending, or for short-lived pods that keep arriving. Fix the pod, or move such pods to another NodePool.",
-		Steps: change.Inspect("", "get", "pods", "-A", "--field-selector", "status.phase=Pending")}}
+	f.Remedies = []report.Remedy{{Summary: "Look for a pod that stays Pending, and fix it.",
+		Instead: []string{"If short-lived pods keep arriving, move them to another NodePool."},
+		Steps:   change.Inspect("", "get", "pods", "-A", "--field-selector", "status.phase=Pending")}}
 	return []report.Finding{f}
 }
 

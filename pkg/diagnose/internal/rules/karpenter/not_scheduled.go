@@ -55,7 +55,7 @@ func (c constraint) String() string {
 // loosen is what to do about it. Karpenter puts no pods of DaemonSets on the
 // nodes that it thinks up, so a pod that has to be beside one fits on none.
 func (n *nodeCase) loosen(c constraint, pod *corev1.Pod) report.Remedy {
-	r := n.InTemplate(pod, nil, report.Remedy{Summary: fmt.Sprintf("Make the %s in %s a preference, or remove it.", c, scaledown.WorkloadName(pod)),
+	r := n.InTemplate(pod, nil, report.Remedy{Summary: fmt.Sprintf("Make the %s in %s a preference.", c, scaledown.WorkloadName(pod)),
 		Effect: "Karpenter can then launch a node for the pod, unless another constraint prevents it"})
 	if c.kind == "pod affinity" && n.needsDaemonSetPod(pod, c.key) {
 		r.Summary = fmt.Sprintf("Remove the %s from %s: Karpenter ignores DaemonSet pods when it simulates a new node.", c, scaledown.WorkloadName(pod))

@@ -46,7 +46,7 @@ func severalPDBs(n *nodeCase) []report.Finding {
 		texts = append(texts, fmt.Sprintf("pod %s by %s", b.Pod, scaledown.Some(names)))
 		if len(remedies) < scaledown.MostNamed {
 			remedies = append(remedies, report.Remedy{
-				Summary: fmt.Sprintf("Make only one PodDisruptionBudget select pod %s: narrow the selectors, or delete all but one of %s.", b.Pod, scaledown.Some(names)),
+				Summary: fmt.Sprintf("Make only one PodDisruptionBudget select pod %s: narrow the selectors of %s. If they are duplicates, keep only one.", b.Pod, scaledown.Some(names)),
 				Steps:   change.Inspect(b.Pod.Namespace, "get", "poddisruptionbudgets"),
 				Effect:  "the remaining PodDisruptionBudget then decides",
 			})

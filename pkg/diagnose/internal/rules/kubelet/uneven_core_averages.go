@@ -106,7 +106,8 @@ func (n *nodeView) unevenRemedies(f *report.Finding, sizes map[int]cpuset.Set, l
 			f.Because = append(f.Because, n.FileEvidence("sys/devices/system/cpu/offline", "", topo.Kernel.Offline.CPUs.String(), "siblings may be among these"))
 		}
 		out = append(out, report.Remedy{
-			Summary:  fmt.Sprintf("Bring offline siblings online, or disable SMT. If the core types differ, run pods with exclusive CPUs on other nodes (single-thread cores: %s).", set),
+			Summary:  fmt.Sprintf("Bring offline siblings online. If the core types differ, run pods with exclusive CPUs on other nodes (single-thread cores: %s).", set),
+			Instead:  []string{"Disable SMT on the node."},
 			Cautions: report.Warn(report.CautionPrecondition, "An assignment that overlaps reserved CPUs makes the kubelet's next start fail."),
 		})
 	}

@@ -131,7 +131,7 @@ func heapNotSeen(u full) (cause, bool) {
 		return cause{}, false
 	}
 	why := cause{reason: reasonOffHeap, shortFix: "raise the memory limit", confidence: report.Likely, because: u.Because,
-		text: fmt.Sprintf("No heap option was seen; with the default heap of %s, off-heap memory filled the rest", memsize.Text(byDefault.Bytes))}
+		text: fmt.Sprintf("No heap option was seen. If the default heap of %s applies, off-heap memory filled the rest", memsize.Text(byDefault.Bytes))}
 	if _, plausible := u.Heap(u.limit); !plausible {
 		why.reason, why.confidence = "", report.Possible
 		why.text = fmt.Sprintf("The heap's ceiling is unknown: %s held %s, so an option that was not seen may set it", u.name(), memsize.Text(u.Resident()))

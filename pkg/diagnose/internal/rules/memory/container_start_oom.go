@@ -97,7 +97,8 @@ func containerStartOOM(c *facts.Pod) []report.Finding {
 		recreate := fix.Restart(c, "Recreate the pod to empty its memory-backed emptyDir. To prevent a repeat, set emptyDir.sizeLimit well below limits.memory.")
 		recreate.Effect = "The new pod starts with an empty volume."
 		f.Remedies = []report.Remedy{recreate, {
-			Summary: "Set a sizeLimit on the memory-backed emptyDir that leaves the container enough memory, or raise limits.memory by the size of the volume.",
+			Summary: "Set a sizeLimit on the memory-backed emptyDir that leaves the container enough memory.",
+			Instead: []string{"If the volume must hold that much, raise limits.memory by its size."},
 			Effect:  "Writes beyond sizeLimit fail with ENOSPC instead of filling the pod's memory.",
 		}}
 		if f.Reason == reasonVolumeFull {

@@ -186,7 +186,7 @@ func whoKilled(c *facts.Pod, k facts.Container, end *corev1.ContainerStateTermin
 			cause.reason, cause.shortFix = "FailedPreStopHook", "raise the grace period"
 			cause.headline = fmt.Sprintf("the preStop hook used the whole %ds grace period", grace)
 			cause.text = fmt.Sprintf("termination began at %s, and the preStop hook did not finish within the %ds grace period; SIGTERM is sent only after the hook", check.UTC(at), grace)
-			cause.fix = "Raise terminationGracePeriodSeconds to cover the preStop hook and the program's shutdown, or shorten the hook."
+			cause.fix = "Raise terminationGracePeriodSeconds to cover the preStop hook and the program's shutdown."
 			cause.evidence = append(cause.evidence, hook)
 		}
 		if took+2*time.Second < time.Duration(grace)*time.Second {
@@ -274,7 +274,7 @@ func endedByKubelet(c *facts.Pod) (sigkillCause, bool) {
 		text = "the node shut down, and the kubelet terminated its pods"
 	case s.Reason == "Preempting", s.Reason == "Preempted":
 		text = "the kubelet preempted the pod to admit a critical pod"
-		fix = "Keep free capacity on the node for critical pods, or raise this pod's priority. The kubelet preempts other pods when a critical pod does not fit."
+		fix = "Keep free capacity on the node for critical pods. The kubelet preempts other pods when a critical pod does not fit."
 	default:
 		return sigkillCause{}, false
 	}

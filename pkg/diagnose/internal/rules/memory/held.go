@@ -117,7 +117,7 @@ func describeUnfreed(n *facts.Node, k kernlog.Kill, f *report.Finding) {
 	largest := slices.MaxFunc([]unfreed{
 		{slab, "unreclaimable kernel slab", "slab_unreclaimable", "Find the kernel slab cache that grows: OOM kills do not free it. Reboot the node, and update its kernel or the leaking driver.", "slabtop -o -s c"},
 		{shmem, "tmpfs and shared memory", "shmem", "Find the full tmpfs and limit its size (sizeLimit for an emptyDir). Its files remain after the writer exits.", "df -h -t tmpfs"},
-		{huge, "reserved for huge pages", "hugepages_total × hugepages_size", "Reserve fewer huge pages, or limit the pods to the remaining memory. Ordinary allocations cannot use huge pages.", "grep -i huge /proc/meminfo"},
+		{huge, "reserved for huge pages", "hugepages_total × hugepages_size", "Reserve fewer huge pages. Ordinary allocations cannot use huge pages.", "grep -i huge /proc/meminfo"},
 		{uncounted(k.MemInfo, all-min(all, huge)), "not accounted for by the kernel", "pages RAM − reserved − huge pages − " + strings.Join(accounted, " − "),
 			"Look for memory that the kernel does not account for: a hypervisor balloon, the ZFS cache, socket buffers or a driver.", "cat /proc/net/sockstat /proc/meminfo"},
 	}, func(a, b unfreed) int { return cmp.Compare(a.pages, b.pages) })

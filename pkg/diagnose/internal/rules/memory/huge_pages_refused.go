@@ -93,13 +93,13 @@ func hugePagesFinding(c *facts.Pod, h cgroup.HugePages, k facts.Container, sure 
 			f.Because = append(f.Because, c.FileEvidence("proc/meminfo", "HugePages_Free", fmt.Sprint(free), "free on the node, so programs detect huge pages as available"))
 		}
 	}
-	off := report.Remedy{Summary: fmt.Sprintf("Disable huge pages in the program (PostgreSQL: huge_pages = off), or set limits.%s to the amount it maps. That amount is unknown.", name)}
-	f.Remedies = []report.Remedy{off}
+	const off = "Disable huge pages in the program (PostgreSQL: huge_pages = off)."
+	f.Remedies = []report.Remedy{{Summary: off}, report.Instead(fmt.Sprintf("To use huge pages, set limits.%s to the amount that the program maps, which is unknown.", name))}
 	if has && !own.IsZero() {
 		more := own.DeepCopy()
 		more.Add(own)
 		list := corev1.ResourceList{name: more}
-		f.Remedies = []report.Remedy{fix.Recreate(c, k.Name, fmt.Sprintf("Raise limits.%s to %s. The amount that the program maps is unknown.", name, more.String()), list, list), off}
+		f.Remedies = []report.Remedy{fix.Recreate(c, k.Name, fmt.Sprintf("Raise limits.%s to %s. The amount that the program maps is unknown.", name, more.String()), list, list), report.Instead(off)}
 	}
 	return f
 }

@@ -303,8 +303,9 @@ func fillRemedies(c *facts.Pod, code report.Code) []report.Remedy {
 		if len(exits.MemoryVolumes(c)) == 0 {
 			return nil
 		}
-		return []report.Remedy{{Summary: "Set a sizeLimit on each memory-backed emptyDir so that it fits in limits.memory together with the heap, or write to disk instead.",
-			Effect: "tmpfs pages count against the memory limit and cannot be reclaimed without swap."}}
+		return []report.Remedy{{Summary: "Set a sizeLimit on each memory-backed emptyDir so that it fits in limits.memory together with the heap.",
+			Instead: []string{"Write those files to disk."},
+			Effect:  "tmpfs pages count against the memory limit and cannot be reclaimed without swap."}}
 	case report.MemoryFilledByAnon:
 		return []report.Remedy{{Summary: "Use the program's heap profiler to see what holds this memory."}}
 	case report.MemoryFilledByKernel:

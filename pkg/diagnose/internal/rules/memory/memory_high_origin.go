@@ -54,7 +54,8 @@ func highOriginOf(c *facts.Pod, m memcg.Group, high cgroup.Limit, highErr error)
 	}
 	raise, ok := limitOfGroup(c, m, memsize.Need{Limit: max(least, 2*m.Limit.Bytes), Why: "a higher limit also raises memory.high."})
 	if !ok {
-		raise.Summary = "Raise limits.memory, or set requests.memory equal to it so that the kubelet sets no memory.high."
+		raise.Summary = "Raise limits.memory."
+		raise.Instead = []string{"Set requests.memory equal to the limit, so that the kubelet sets no memory.high."}
 	}
 	raise.Effect = effect + " Demand is unknown because memory.high caps current usage."
 	unset := report.Remedy{

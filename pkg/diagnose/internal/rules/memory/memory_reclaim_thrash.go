@@ -113,7 +113,8 @@ func thrash(c *facts.Pod, m memcg.Group) (report.Finding, bool) {
 func thrashCause(c *facts.Pod, m memcg.Group, r refaults) cause {
 	more, ok := limitOfGroup(c, m, memsize.Need{Why: "the pages in active use do not fit in the current limit."})
 	if !ok {
-		more.Summary = "Raise limits.memory to fit the pages in active use, or process less data at a time."
+		more.Summary = "Raise limits.memory to fit the pages in active use."
+		more.Instead = []string{"To keep the limit, process less data at a time."}
 	}
 	more.Effect = "The counters do not show how much more memory is needed."
 	why := cause{remedies: []report.Remedy{more}}

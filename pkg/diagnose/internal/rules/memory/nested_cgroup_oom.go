@@ -53,7 +53,8 @@ func nestedCgroupOOM(c *facts.Pod) []report.Finding {
 		f.Headline, f.Harm = nestedHeadline(kills, limit.Bytes), float64(kills)
 		f.Figures = []report.Figure{{Name: "cgroup", Text: path}}
 		f.Remedies = []report.Remedy{{
-			Summary: fmt.Sprintf("Raise the memory limit that the application sets on %q, or reduce memory usage in that cgroup.", path),
+			Summary: fmt.Sprintf("Raise the memory limit that the application sets on %q.", path),
+			Instead: []string{"Reduce memory usage in that cgroup."},
 			Effect:  "Raising limits.memory has no effect, because the container's limit was not reached.",
 		}}
 		out = append(out, f)
@@ -73,7 +74,7 @@ func nestedCgroupOOM(c *facts.Pod) []report.Finding {
 				killsText(uint64(len(kill.Victims))), kill.limit.Nested, v.container.Name, size), v.because...)
 		f.Headline = nestedHeadline(uint64(len(kill.Victims)), kill.limitBytes())
 		f.Figures = []report.Figure{{Name: "cgroup", Text: kill.limit.Nested}}
-		f.Remedies = []report.Remedy{{Summary: fmt.Sprintf("Raise the memory limit that the application sets on %q, or reduce memory usage in that cgroup.", kill.limit.Nested)}}
+		f.Remedies = []report.Remedy{{Summary: fmt.Sprintf("Raise the memory limit that the application sets on %q.", kill.limit.Nested), Instead: []string{"Reduce memory usage in that cgroup."}}}
 		out = append(out, f)
 	}
 	return out

@@ -84,7 +84,8 @@ func allocatableFinding(n *facts.Node, events memcg.Events, kills []nodeKill) re
 	f.Because = append(f.Because, victimOf(n, &f, kills)...)
 	f.Summary += "."
 	f.Remedies = []report.Remedy{{
-		Summary: "Bring pod memory limits closer to requests, raise the eviction threshold, or lower systemReserved if the system needs less.",
+		Summary: "Bring pod memory limits closer to requests.",
+		Instead: []string{"To evict pods before the kernel kills them, raise the eviction threshold.", "If the system needs less, lower systemReserved."},
 		Effect:  "The limit is capacity minus kubeReserved and systemReserved. The hard eviction threshold also applies to it (allocatableMemory.available).",
 	}}
 	return f

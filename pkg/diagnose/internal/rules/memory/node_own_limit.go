@@ -98,7 +98,8 @@ func ownLimitRemedies(n *facts.Node, l ownLimit) []report.Remedy {
 	steps, isContainer := l.container()
 	raise := report.Remedy{Summary: "Raise the memory limit of " + path.Base(l.group) + " on the host that runs this node.", Effect: "The kubelet, node services and all pods share that limit."}
 	if isContainer && l.bytes >= 1<<20 {
-		raise.Summary = "Raise the memory limit of the node's container on its host, or limit the pods that fill it."
+		raise.Summary = "Raise the memory limit of the node's container on its host."
+		raise.Instead = []string{"Limit the pods that fill the node."}
 		raise.Steps = steps
 	}
 	out := []report.Remedy{raise}

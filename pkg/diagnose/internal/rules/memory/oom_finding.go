@@ -287,12 +287,14 @@ func oomRemedies(c *facts.Pod, v oomVerdict) []report.Remedy {
 	switch v.limit {
 	case limitAllocatable:
 		return []report.Remedy{{
-			Summary: "Bring the memory limits of this node's pods closer to their requests, or move some pods to other nodes.",
+			Summary: "Bring the memory limits of this node's pods closer to their requests.",
+			Instead: []string{"Move some pods to other nodes."},
 			Effect:  "The kubepods limit is capacity minus kubeReserved and systemReserved. The kubelet did not evict in time.",
 		}}
 	case limitNUMA:
 		return []report.Remedy{{
-			Summary: "Allow the pod to use memory on more NUMA nodes, or reduce its memory usage.",
+			Summary: "Allow the pod to use memory on more NUMA nodes.",
+			Instead: []string{"Reduce the pod's memory usage."},
 			Effect:  "A pinned pod cannot use free memory on other NUMA nodes.",
 		}}
 	default:

@@ -49,7 +49,8 @@ func oomVictimChild(c *facts.Pod) []report.Finding {
 			f.Because = append(f.Because, c.ConfigEvidence("singleProcessOOMKill", "true", "the kubelet leaves memory.oom.group at 0"))
 		}
 		f.Remedies = []report.Remedy{{
-			Summary: "Make the main process handle a child's SIGKILL, or set singleProcessOOMKill: false so that the kubelet enables memory.oom.group.",
+			Summary: "Make the main process handle a child's SIGKILL.",
+			Instead: []string{"Set singleProcessOOMKill: false, so that the kubelet enables memory.oom.group."},
 			Effect:  "With memory.oom.group, the whole container is killed and restarted, and its status shows OOMKilled.",
 		}}
 		out = append(out, f)

@@ -161,7 +161,7 @@ func raiseUnit(n *facts.Node, group string, limit uint64) report.Remedy {
 	}
 	isUnit := !strings.HasPrefix(unit, "-") && slices.Contains([]string{".service", ".slice", ".scope"}, path.Ext(unit))
 	if limit == 0 || !isUnit {
-		return report.Remedy{Summary: "Raise the memory limit where " + unit + " is started, or reduce its memory usage."}
+		return report.Remedy{Summary: "Raise the memory limit where " + unit + " is started."}.WithInstead("Reduce the memory usage of " + unit + ".")
 	}
 	return report.Remedy{
 		Summary: "Double the unit's MemoryMax on the node. Demand above the current limit is unknown, so check usage afterwards.",

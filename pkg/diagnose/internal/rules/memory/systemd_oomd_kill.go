@@ -189,7 +189,7 @@ func oomdFinding(c *facts.Pod, kill oomdKill) report.Finding {
 
 // killerRemedy keeps a killer from the node's pods.
 func killerRemedy(n *facts.Node, killer kernlog.Killer) report.Remedy {
-	remedy := report.Remedy{Summary: killers[killer].fix}
+	remedy := report.Remedy{Summary: killers[killer].fix}.WithInstead(killers[killer].instead)
 	if script := killers[killer].script; script != "" {
 		remedy.Steps = nodefix.Shell(n, change.Modifies, script).UndoneBy(nodefix.Shell(n, change.Modifies, killers[killer].undo...))
 	}
@@ -200,19 +200,19 @@ func killerRemedy(n *facts.Node, killer kernlog.Killer) report.Remedy {
 
 // killers are the userspace OOM killers, each with the fix that keeps it from pods.
 var killers = map[kernlog.Killer]struct {
-	reason      report.Reason
-	fix, script string
-	undo        []string
+	reason               report.Reason
+	fix, instead, script string
+	undo                 []string
 }{
 	kernlog.SystemdOOMD: {
-		reason: "SystemdOOMD", fix: "Stop systemd-oomd on the node, or unset ManagedOOMSwap and ManagedOOMMemoryPressure on kubepods.slice and its parents.",
+		reason: "SystemdOOMD", fix: "Stop systemd-oomd on the node.", instead: "To keep systemd-oomd, unset ManagedOOMSwap and ManagedOOMMemoryPressure on kubepods.slice and its parents.",
 		script: "systemctl mask --now systemd-oomd", undo: []string{"systemctl unmask systemd-oomd", "systemctl start systemd-oomd"},
 	},
-	kernlog.MetaOOMD: {reason: "MetaOOMD", fix: "Remove the pod cgroups from oomd's rulesets on the node, or stop oomd."},
+	kernlog.MetaOOMD: {reason: "MetaOOMD", fix: "Remove the pod cgroups from oomd's rulesets on the node.", instead: "Stop oomd on the node."},
 	kernlog.TalosOOM: {reason: "TalosOOM", fix: "Set limits.memory on the node's pods: Talos kills pods without a limit first. To change the threshold, edit OOMConfig in the machine configuration."},
 	kernlog.UnitOOM:  {reason: "UnitOOM", fix: "Set limits.memory on every pod of the node. On the host, set DefaultOOMPolicy=continue in systemd's system.conf so that one OOM kill does not stop the rest."},
 	kernlog.EarlyOOM: {
-		reason: "EarlyOOM", fix: "Stop earlyoom on the node, or exclude pod processes with --avoid.",
+		reason: "EarlyOOM", fix: "Stop earlyoom on the node.", instead: "To keep earlyoom, exclude pod processes with --avoid.",
 		script: "systemctl disable --now earlyoom", undo: []string{"systemctl enable --now earlyoom"},
 	},
 }

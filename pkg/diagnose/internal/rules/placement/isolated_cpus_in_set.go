@@ -50,7 +50,8 @@ func isolatedCPUsInSet(c *podView) []report.Finding {
 		f.Headline = fmt.Sprintf("threads are not load-balanced across isolated CPUs %s", isolated)
 		f.Figures = []report.Figure{report.FigureCause.Row("isolcpus disables load balancing, so some CPUs idle while others are saturated")}
 		f.Remedies = []report.Remedy{{
-			Summary: "Remove isolcpus from the node's kernel command line, or pin each thread in the application (sched_setaffinity).",
+			Summary: "Remove isolcpus from the node's kernel command line.",
+			Instead: []string{"To keep isolcpus, pin each thread in the application (sched_setaffinity)."},
 			Effect:  "The static policy isolates containers by cpuset, and the kernel then balances load within each cpuset.",
 		}}
 		out = append(out, f)

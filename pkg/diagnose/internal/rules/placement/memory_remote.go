@@ -181,7 +181,7 @@ func (c *podView) memoryBookedBeyond(k managers.Pinned, near []int) (report.Find
 	if q := k.Resources.Limits.Memory(); most > 0 && q.Value() > 0 && uint64(q.Value()) > most {
 		fits := corev1.ResourceList{corev1.ResourceMemory: *resource.NewQuantity(int64(min(most, math.MaxInt64)), resource.BinarySI)}
 		f.Reason, f.ShortFix = exceedsNUMANode, largerNUMANode
-		less := fix.Shrink(c.Pod, k.Name, fmt.Sprintf("Request at most %s, which fits one NUMA node, or split the workload across several pods.", check.Bytes(most)), fits)
+		less := fix.Shrink(c.Pod, k.Name, fmt.Sprintf("Request at most %s, which fits one NUMA node. More replicas can take the rest of the load.", check.Bytes(most)), fits)
 		less.Warn(report.CautionAvailability, "The container is OOM-killed if it needs more than that.")
 		f.Remedies = []report.Remedy{c.largerNode(check.Bytes(uint64(q.Value())) + " of memory"), less}
 	}

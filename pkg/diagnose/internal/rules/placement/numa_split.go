@@ -101,7 +101,7 @@ func (c *podView) whySplit(topo *topology.Topology, k managers.Pinned, f *report
 		f.Arithmetic = fmt.Sprintf("%d CPUs > %d, the most unreserved CPUs on one NUMA node", k.CPUs.Size(), largest)
 		f.Reason, f.ShortFix = exceedsNUMANode, largerNUMANode
 		if f.Remedies = c.fewerCPUs(k, largest); k.By != managers.Kubelet {
-			f.Remedies = []report.Remedy{{Summary: fmt.Sprintf("Split the workload into containers of at most %s, or use a node with larger NUMA nodes.", check.Plural(largest, "CPU"))}}
+			f.Remedies = []report.Remedy{{Summary: fmt.Sprintf("Split the workload into containers of at most %s.", check.Plural(largest, "CPU")), Instead: []string{"Use a node with larger NUMA nodes."}}}
 		}
 		why := fmt.Sprintf(" No NUMA node has more than %d unreserved CPUs, so one is not enough", largest)
 		if c.ConfigErr == nil && c.Config.TopologyManagerPolicy == "single-numa-node" {
@@ -171,7 +171,7 @@ func (c *podView) pulledByDevice(topo *topology.Topology, k managers.Pinned, dev
 
 // fewerCPUs lets a container ask for what one NUMA node can give.
 func (c *podView) fewerCPUs(k managers.Pinned, most int) []report.Remedy {
-	summary := fmt.Sprintf("Request at most %s to fit one NUMA node, or split the workload into containers of that size.", check.Plural(most, "CPU"))
+	summary := fmt.Sprintf("Request at most %s to fit one NUMA node. More containers of that size can take the rest of the load.", check.Plural(most, "CPU"))
 	if most == 0 {
 		return []report.Remedy{{Summary: "Reserve fewer CPUs. No NUMA node has an unreserved CPU."}}
 	}
