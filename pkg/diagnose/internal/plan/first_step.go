@@ -208,7 +208,7 @@ func (s *search) advice(st step) *Step {
 	r = completed(r, s.start, st.outcome)
 	out := &Step{Remedy: report.Remedy{Steps: st.steps, Risk: r.Risk, Cautions: r.Warnings}, Saves: r.Saves, Starts: st.world.Starts()}
 	if first := st.fixes[0]; len(r.Changes) > 1 {
-		out.Summary = "In one step, change " + check.Join(s.byTarget(st.fixes)) + "."
+		out.Summary = "Change " + check.Join(s.byTarget(st.fixes)) + " together."
 	} else {
 		out.Summary, out.Short = cmp.Or(first.advice, check.Sentence(r.Summary)+"."), first.action
 	}

@@ -55,6 +55,7 @@ func namesakeEvicted(c *facts.Pod) []report.Finding {
 		if n := evictionCount(c); n > 1 {
 			f.Severity, f.Harm = report.Warning, float64(n)
 			f.Headline = check.Headline(fmt.Sprintf("evicted %d times: %s", n, t.Headline()))
+			f.Remedies = evictionRemedies(c.Node, t)
 		}
 		if more, ok := requestUse(c, t); ok {
 			f.Remedies = []report.Remedy{more}
