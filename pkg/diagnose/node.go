@@ -155,7 +155,7 @@ func describeNode(n *facts.Node, findings []report.Finding, lead int, d *check.D
 		d.State, d.About = "stays", "node "+n.Name+" of "+d.About
 	}
 	if i := slices.IndexFunc(findings, func(f report.Finding) bool { return f.Code.Has(report.Queued) }); i >= 0 && i != lead {
-		d.ShowFirst(report.Figure{Name: "note", Text: findings[i].Headline})
+		d.ShowFirst(report.FigureNote.Row(findings[i].Headline))
 		findings[i].Repeats = true
 	}
 }
@@ -169,7 +169,7 @@ func describeCordon(findings []report.Finding, d *check.Draft) {
 	}
 	if !stuck {
 		d.Title = "Drain blocked"
-		d.ShowFirst(report.Figure{Name: "note", Text: "The node is cordoned, which is the first step of a drain."})
+		d.ShowFirst(report.FigureNote.Row("The node is cordoned, which is the first step of a drain."))
 	}
 	if f := &findings[i]; len(f.Remedies) == 0 || f.Remedies[0].Steps.Runs("kubectl", "uncordon") {
 		f.Repeats = true

@@ -161,7 +161,7 @@ func (r *Removal) poolDescriber(s *snapshot.Snapshot, kind report.Kind, name str
 			}
 		}
 		if uncounted != "" {
-			d.Figures = append(report.Figures(d.Figures).Top(report.MaxFigures-1), report.Figure{Name: "note", Text: uncounted})
+			d.Figures = append(report.Figures(d.Figures).Top(report.MaxFigures-1), report.FigureNote.Row(uncounted))
 		}
 		if byKarpenter && d.Code.Has(report.PoolWide) {
 			d.Status = eventStatus(s, r.At, "NodePool", name, findings)

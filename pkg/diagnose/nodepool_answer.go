@@ -45,7 +45,7 @@ func describePool(about string, pool *report.PoolSummary, findings []report.Find
 	}
 	out.Figures = slices.Insert(slices.Clone(out.Figures), 0, report.Figure{Name: "nodes", Text: poolSizeText(pool)})
 	if note := turnoverNote(pool.Turnover); note != "" {
-		out.Figures = append(out.Figures, report.Figure{Name: "note", Text: note})
+		out.Figures = append(out.Figures, report.FigureNote.Row(note))
 	}
 	for i, other := range findings {
 		listed := slices.ContainsFunc(pool.Causes, func(c report.PoolCause) bool { return c.Code == other.Code })

@@ -57,7 +57,7 @@ func mustShow(r report.Report) []string {
 		texts = append(texts, step.Manual)
 	}
 	for _, f := range r.Answer.Figures {
-		if isRemark := f.Name == "note"; r.Pool == nil && f.Marks == "" && !isRemark {
+		if isRemark := f.Kind == report.FigureNote; r.Pool == nil && f.Marks == "" && !isRemark {
 			texts = append(texts, render.Escape(f.Text))
 		}
 	}

@@ -122,7 +122,7 @@ func withoutBlankLines(text string, n int) string {
 
 func isStrip(f report.Figure) bool { return f.Marks != "" }
 
-func isNote(f report.Figure) bool { return f.Name == "note" }
+func isNote(f report.Figure) bool { return f.Kind == report.FigureNote }
 
 // rows counts the rows that a text takes on the terminal, which wraps the words of a command that are too long for a line.
 func (p *page) rows(text string) (rows int) {

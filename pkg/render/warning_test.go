@@ -48,7 +48,7 @@ func TestFormatsKeepTheWarning(t *testing.T) {
 func TestCauseAndWarningStayOnAFullScreen(t *testing.T) {
 	r := killedReport(1)
 	long := strings.Repeat("filler ", 25)
-	r.Answer.Figures = []report.Figure{{Name: "usage", Text: "measured"}, {Name: "note", Text: long}, {Name: "map", Marks: "##.."}, report.FigureCause.Row("the real cause")}
+	r.Answer.Figures = []report.Figure{{Name: "usage", Text: "measured"}, report.FigureNote.Row(long), {Name: "map", Marks: "##.."}, report.FigureCause.Row("the real cause")}
 	for _, length := range []int{5, 6} { // the longer one fits only without blank lines
 		r.Answer.Fix.Summary = strings.Repeat(long, length)
 		text := answerText(t, r, Style{Width: 80})

@@ -35,6 +35,7 @@ const (
 	FigureMemory  FigureKind = "memory"  // current memory usage that no check has judged
 	FigureUptime  FigureKind = "uptime"  // how long a container ran
 	FigureKilled  FigureKind = "killed"  // when a container was killed or ended
+	FigureNote    FigureKind = "note"    // a remark, which a full screen may leave out
 	FigureOthers  FigureKind = "others"  // other containers or pods with the same problem
 )
 

@@ -236,7 +236,7 @@ func TestCautionTextIsDerived(t *testing.T) {
 
 // A figure that has only the name of a kind would be neither ranked nor selected, and a gap's failure is not part of a sentence.
 func TestKindsAreNotSpelledOut(t *testing.T) {
-	figureKind := regexp.MustCompile(`^(cause|status|message|probe|timeout|uptime|others)$`)
+	figureKind := regexp.MustCompile(`^(cause|status|message|probe|timeout|uptime|note|others)$`)
 	gapFailure := regexp.MustCompile(`^(Forbidden|NotFound|Timeout|Unreadable|Refused|TooLarge|NotCollected)(: |$)`)
 	eachPackage(t, func(p *packages.Package, report func(ast.Node, string)) {
 		o := ownText{p: p}

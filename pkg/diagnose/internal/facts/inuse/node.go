@@ -81,6 +81,6 @@ func forPods(n *facts.Node) (report.Figure, []report.Evidence, bool) {
 			rest = "in huge pages, or reserved"
 		}
 	}
-	return report.Figure{Name: "note", Text: fmt.Sprintf("%s of %s is allocatable; the rest is %s", check.Bytes(uint64(left.Value())), check.Bytes(uint64(all.Value())), rest)},
+	return report.FigureNote.Row(fmt.Sprintf("%s of %s is allocatable; the rest is %s", check.Bytes(uint64(left.Value())), check.Bytes(uint64(all.Value())), rest)),
 		[]report.Evidence{n.APIEvidence("status.allocatable.memory", left.String(), ""), n.APIEvidence("status.capacity.memory", all.String(), "")}, true
 }

@@ -231,7 +231,7 @@ func (n *Node) idleFigures() []report.Figure {
 	if len(parts) == 0 {
 		return nil
 	}
-	return []report.Figure{{Name: "note", Text: strings.Join(parts, "; ")}}
+	return []report.Figure{report.FigureNote.Row(strings.Join(parts, "; "))}
 }
 
 // cpuIDs counts the CPUs too, because a single ID reads like a count.

@@ -139,7 +139,7 @@ func (c *podView) deviceFinding(d deviceRefusal, again bool) report.Finding {
 		fmt.Sprintf("The kubelet on %s rejected the pod (%s): %s.", c.Node.Name, c.Object.Status.Reason, why))
 	f.Reason, f.Key, f.ShortFix, f.Headline = d.cause, string(d.resource), d.shortFix, headline
 	if d.cause == devicesTaken && state.enough(d) && c.PodsErr == nil {
-		f.Figures = []report.Figure{{Name: "note", Text: fmt.Sprintf("%d of %d are free now; they may have been unhealthy or allocated to deleted pods", state.allocatable-state.held, state.allocatable)}}
+		f.Figures = []report.Figure{report.FigureNote.Row(fmt.Sprintf("%d of %d are free now; they may have been unhealthy or allocated to deleted pods", state.allocatable-state.held, state.allocatable))}
 	}
 	if holders := c.host.holdersOf(d.resource); d.cause == devicesTaken && !state.enough(d) && len(holders) > 0 {
 		text := strings.Join(holders[:min(2, len(holders))], ", ")
@@ -152,7 +152,7 @@ func (c *podView) deviceFinding(d deviceRefusal, again bool) report.Finding {
 		c.noteCustomScheduler(&f)
 	}
 	if d.cause == devicesAbsent && state.enough(d) {
-		f.Figures = []report.Figure{{Name: "note", Text: fmt.Sprintf("the node now has %d; the device plugin had probably not registered yet", state.allocatable)}}
+		f.Figures = []report.Figure{report.FigureNote.Row(fmt.Sprintf("the node now has %d; the device plugin had probably not registered yet", state.allocatable))}
 	}
 	if d.pluginError != "" {
 		f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(d.pluginError))}

@@ -95,7 +95,7 @@ func (c *podView) fitRefused() []report.Finding {
 		f.Remedies = []report.Remedy{c.afresh()}
 		f.Remedies[0].Effect = "The requests of the active pods now leave enough free capacity."
 		f.Reason, f.Key, f.ShortFix = fitsNow, cmp.Or(f.Key, s.Reason), recreateShort
-		f.Figures = append(f.Figures, report.Figure{Name: "note", Text: c.Node.Name + " now has enough free capacity"})
+		f.Figures = append(f.Figures, report.FigureNote.Row(c.Node.Name + " now has enough free capacity"))
 		if ok {
 			f.Headline = c.nodeText() + " " + then
 			f.Remedies[0].Effect = "The pod now matches the node."
@@ -122,7 +122,7 @@ func (c *podView) explainUnregistered(f *report.Finding) bool {
 	}
 	f.Reason, f.ShortFix = "ResourceNotYetReported", recreateShort
 	f.Headline = check.Headline("the kubelet had no " + short.Resource + " registered, as after a restart")
-	f.Figures = []report.Figure{{Name: "note", Text: "the node now has " + short.amount(uint64(max(check.CountedAmount(corev1.ResourceName(short.Resource), has), 0)))}}
+	f.Figures = []report.Figure{report.FigureNote.Row("the node now has " + short.amount(uint64(max(check.CountedAmount(corev1.ResourceName(short.Resource), has), 0))))}
 	f.Because = append(f.Because, c.APIEvidence("status.allocatable["+short.Resource+"]", has.String(), "the current value"))
 	f.Remedies = []report.Remedy{c.afresh()}
 	return true

@@ -41,7 +41,7 @@ func (a *admissionReplay) markNeverFits(f *report.Finding) bool {
 	f.Reason, f.ShortFix = reason, neverFitsShort
 	f.Summary += " The node would reject the pod even if it ran only its DaemonSet and static pods."
 	if !a.assumesEmptyNode() { // otherwise the figures show an empty node, and say so
-		f.Figures = append(report.Figures(f.Figures).Top(maxFigures-1), report.Figure{Name: "note", Text: "the node rejects the pod even when empty"})
+		f.Figures = append(report.Figures(f.Figures).Top(maxFigures-1), report.FigureNote.Row("the node rejects the pod even when empty"))
 	}
 	return true
 }

@@ -159,7 +159,7 @@ func (c *podView) refusedWhenEmpty() []report.Finding {
 		f.Cap(report.Likely)
 		f.Summary += " This assumes an empty node, because other pods' allocations were not read."
 		f.Because = slices.DeleteFunc(slices.Clone(f.Because), func(e report.Evidence) bool { return strings.HasSuffix(e.Source, "_manager_state") })
-		f.Figures = append([]report.Figure{{Name: "note", Text: "the node would reject the pod even with no other pods"}}, report.Figures(f.Figures).Top(maxFigures-1)...)
+		f.Figures = append([]report.Figure{report.FigureNote.Row("the node would reject the pod even with no other pods")}, report.Figures(f.Figures).Top(maxFigures-1)...)
 	}
 	return out
 }

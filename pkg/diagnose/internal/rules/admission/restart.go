@@ -276,7 +276,7 @@ func (n *nodeView) supposedRestart(present *nodeView, supposed string) []report.
 	f.State, f.Headline = "keeps its pods", fmt.Sprintf("%s the node readmits %s", n.supposedly(), check.Plural(admitted, "pod"))
 	if all && len(changes) == 0 {
 		f.Summary += " Each pod would also get the same placement if recreated."
-		f.Figures = []report.Figure{{Name: "note", Text: "each pod would get the same CPUs and memory if recreated"}}
+		f.Figures = []report.Figure{report.FigureNote.Row("each pod would get the same CPUs and memory if recreated")}
 	}
 	f.Because = append(f.Because, present.switchedGates(n)...)
 	return append(out, f)

@@ -130,7 +130,7 @@ func describeWhatIf(findings []report.Finding, nodes []nodeAnswer, was *corev1.P
 				out.Figures = append(out.Figures, report.FigureOthers.Row(check.Clip(r.Reason+": "+r.Message)))
 			}
 			for _, text := range a.drawbacks() {
-				out.Figures = append(out.Figures, report.Figure{Name: "note", Text: text})
+				out.Figures = append(out.Figures, report.FigureNote.Row(text))
 			}
 		}
 		return

@@ -89,7 +89,7 @@ func (c Cluster) pausing() (report.Finding, bool) {
 	f.Headline = "scale-down is in cooldown until " + c.Clock(last.until()) + ", because " + last.what
 	f.Reason, f.Key = "ScaleDownInCooldown", last.flag
 	if last.flag == autoscaler.FlagDelayAfterAdd {
-		f.Figures = []report.Figure{{Name: "note", Text: "Each further scale-up restarts the cooldown."}}
+		f.Figures = []report.Figure{report.FigureNote.Row("Each further scale-up restarts the cooldown.")}
 	}
 	f.Arithmetic = fmt.Sprintf("%s + %s = %s", check.UTC(last.from), scaledown.Span(last.length), check.UTC(last.until()))
 	return f, true

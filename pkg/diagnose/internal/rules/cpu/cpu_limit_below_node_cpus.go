@@ -43,7 +43,7 @@ func cpuLimitBelowNodeCPUs(c *Pod) []report.Finding {
 		f.Harm = 1 - run/period
 		f.Arithmetic = fmt.Sprintf("%d µs / %d threads = %s; %s − %s = %s", own.Max.Quota, cpus, check.Usec(run), check.Usec(period), check.Usec(run), check.Usec(period-run))
 		f.Headline = fmt.Sprintf("the limit is %s, but a runtime may see %d CPUs", check.Cores(quota/period), cpus)
-		f.Figures = []report.Figure{{Name: "note", Text: fmt.Sprintf("%d threads would run for %s of each %s and be throttled for the rest", cpus, check.Usec(run), check.Usec(period))}}
+		f.Figures = []report.Figure{report.FigureNote.Row(fmt.Sprintf("%d threads would run for %s of each %s and be throttled for the rest", cpus, check.Usec(run), check.Usec(period)))}
 		r := cpulimit.ThreadsOf(c.Pod, k.Container)
 		f.Because = append(f.Because, r.Evidence...)
 		f.Remedies = []report.Remedy{{
@@ -73,6 +73,6 @@ func SpentByAll(pod *facts.Pod) []report.Figure {
 		return nil
 	}
 	period := float64(c.Config.CPUCFSQuotaPeriod.Microseconds())
-	return []report.Figure{{Name: "note", Text: fmt.Sprintf("%s can run on all %.0f CPUs at once; that many threads would spend its quota in %s and be throttled for the rest of each %s",
-		name, cpus, check.Usec(least*period/cpus), check.Usec(period))}}
+	return []report.Figure{report.FigureNote.Row(fmt.Sprintf("%s can run on all %.0f CPUs at once; that many threads would spend its quota in %s and be throttled for the rest of each %s",
+		name, cpus, check.Usec(least*period/cpus), check.Usec(period)))}
 }

@@ -32,8 +32,7 @@ func cpuQuotaThrottled(c *Pod) []report.Finding {
 		}
 		if k := m.Container.Container; m.Reason() == check.ReasonSustainedThrottling && c.gaveUp(k) {
 			f.Explains = append(f.Explains, report.ProgramEnded)
-			f.Figures = append(report.Figures(f.Figures).Top(report.MaxFigures-1), report.Figure{Name: "note",
-				Text: "Its last run was CPU-bound until it exited, so a timeout may have expired. If its log shows another error, fix that first."})
+			f.Figures = append(report.Figures(f.Figures).Top(report.MaxFigures-1), report.FigureNote.Row("Its last run was CPU-bound until it exited, so a timeout may have expired. If its log shows another error, fix that first."))
 		}
 		out = append(out, f)
 	}

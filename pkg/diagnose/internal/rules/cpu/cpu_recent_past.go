@@ -71,7 +71,7 @@ func (c *Pod) withdrawAsMayRecur(k Container, f *report.Finding) {
 		evidence = append(evidence, c.FileEvidence(own.Group.File("cpu.pressure"), fmt.Sprintf("some avg%.0f", window.Seconds()), check.Percent(share), "share of the time in which a thread waited, for any cause"))
 	}
 	f.Summary += " The data do not show whether the throttling has ended or recurs between samples."
-	f.Figures = append(f.Figures, report.Figure{Name: "note", Text: "The data do not show whether the throttling has ended or recurs."})
+	f.Figures = append(f.Figures, report.FigureNote.Row("The data do not show whether the throttling has ended or recurs."))
 	c.withdraw(f, reasonMayRecur, evidence)
 }
 

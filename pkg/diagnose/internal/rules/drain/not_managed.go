@@ -61,7 +61,7 @@ func notManaged(n *Node) []report.Finding {
 		f.Cap(report.Possible)
 		f.Reason = "OtherAutoscaler"
 		f.Headline = "neither Karpenter nor Cluster Autoscaler manages the node"
-		f.Figures = []report.Figure{{Name: "note", Text: "pod " + other + " looks like another autoscaler"}}
+		f.Figures = []report.Figure{report.FigureNote.Row("pod " + other + " looks like another autoscaler")}
 		f.Summary = fmt.Sprintf("Neither Karpenter nor Cluster Autoscaler is known to manage %s; pod %s looks like another autoscaler.", n.Title(), other)
 		f.Because = append(f.Because, report.Evidence{Source: "api:pods/" + other, Field: "metadata.name", Value: other, Means: "another autoscaler by its name"})
 		namespace, name, _ := strings.Cut(other, "/")

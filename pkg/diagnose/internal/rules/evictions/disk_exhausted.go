@@ -37,7 +37,7 @@ func diskExhausted(n *facts.Node) []report.Finding {
 	}
 	f.Summary = fmt.Sprintf("%s is %s of %s. Anything that creates a file on this node fails, including probes and container starts.", s.Name, s.Amount(s.Available), s.Amount(s.Capacity))
 	if !nodepressure.ActsOn(n, s.Name) {
-		f.Figures = append(f.Figures, report.Figure{Name: "note", Text: fmt.Sprintf("the kubelet has no eviction threshold for %s, so it evicts no pods", s.Name)})
+		f.Figures = append(f.Figures, report.FigureNote.Row(fmt.Sprintf("the kubelet has no eviction threshold for %s, so it evicts no pods", s.Name)))
 		f.Because = append(f.Because, n.ConfigEvidence("evictionHard", check.Join(nodepressure.ThresholdNames(n)), "no threshold for "+s.Name))
 	}
 	f.Remedies = []report.Remedy{diskRemedy(n, s.Inodes()), {

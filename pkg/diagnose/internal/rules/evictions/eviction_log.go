@@ -51,7 +51,7 @@ func addReclaimOutcome(n *facts.Node, f *report.Finding, r loggedRound) {
 	if !r.noneLeft {
 		return
 	}
-	f.Figures = append(f.Figures, report.Figure{Name: "note", Text: "no evictable pods remain"})
+	f.Figures = append(f.Figures, report.FigureNote.Row("no evictable pods remain"))
 	if r.Disk() {
 		f.Remedies = []report.Remedy{{Summary: "Check what fills the node's disk outside the pods, then free space or enlarge the disk.", Steps: nodefix.Shell(n, change.Reads, "df -h --output=target,avail,pcent,ipcent")}}
 	}

@@ -49,7 +49,7 @@ func pressureUnranked(n *facts.Node) []report.Finding {
 			}
 			if short, other, ok := fullerDisk(n); ok {
 				f.Headline = fmt.Sprintf("DiskPressure: only %s free on %s", short.Amount(short.Available), diskNames[short.Name])
-				f.Figures = append(f.Figures, report.Figure{Name: "note", Text: fmt.Sprintf("%s is free on %s, which is a separate filesystem", other.Amount(other.Available), diskNames[other.Name])})
+				f.Figures = append(f.Figures, report.FigureNote.Row(fmt.Sprintf("%s is free on %s, which is a separate filesystem", other.Amount(other.Available), diskNames[other.Name])))
 				f.Because = append(f.Because, short.Evidence...)
 			}
 			if e, ok := imageGCEvent(n); ok {

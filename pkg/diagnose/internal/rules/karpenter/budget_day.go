@@ -89,7 +89,7 @@ func (p *Pool) spare() []report.Figure {
 	if needed == 0 || needed >= nodes || nodes != p.total() {
 		return nil
 	}
-	return []report.Figure{{Name: "note", Text: fmt.Sprintf("Pod requests need at least %d of the %d nodes.", needed, nodes)}}
+	return []report.Figure{report.FigureNote.Row(fmt.Sprintf("Pod requests need at least %d of the %d nodes.", needed, nodes))}
 }
 
 // withSpare adds to the first finding of a pool how many nodes it needs.

@@ -42,8 +42,8 @@ func (p *Pool) expiringWhileClosed() []report.Figure {
 	if len(expiries) == 0 {
 		return nil
 	}
-	return []report.Figure{{Name: "note", Text: fmt.Sprintf("%s %s before then (expireAfter) and will be deleted anyway, starting at %s",
-		check.Plural(len(expiries), "node"), check.Verb(len(expiries), "expires", "expire"), p.Clock(slices.MinFunc(expiries, time.Time.Compare)))}}
+	return []report.Figure{report.FigureNote.Row(fmt.Sprintf("%s %s before then (expireAfter) and will be deleted anyway, starting at %s",
+		check.Plural(len(expiries), "node"), check.Verb(len(expiries), "expires", "expire"), p.Clock(slices.MinFunc(expiries, time.Time.Compare))))}
 }
 
 func (p *Pool) ZeroNow(states []ReasonState) []report.Finding {

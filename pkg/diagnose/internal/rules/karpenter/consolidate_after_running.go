@@ -166,7 +166,7 @@ func (n *nodeCase) busyPool(f *report.Finding) {
 		}
 	}
 	nodes := check.Plural(len(n.pool.Members), "node")
-	f.Figures = append(f.Figures, report.Figure{Name: "note", Text: fmt.Sprintf("Pod churn has reset the timer on all %s of the NodePool.", nodes)})
+	f.Figures = append(f.Figures, report.FigureNote.Row(fmt.Sprintf("Pod churn has reset the timer on all %s of the NodePool.", nodes)))
 	f.Remedies = []report.Remedy{{Summary: fmt.Sprintf("If this continues, shorten consolidateAfter in NodePool %s.", n.pool.Object.Name),
 		Cautions: report.Warn(report.CautionSideEffect, "This applies to every node in the NodePool.")}, report.Instead(moveShortLived)}
 }

@@ -99,7 +99,7 @@ func drainStuck(n *nodeCase) []report.Finding {
 	f.Remedies = append(f.Remedies, n.unblockDrain(budgeted, pdbs)...)
 	f.Headline = "draining for " + scaledown.Span(age) + "; " + scaledown.OfPods(held, "cannot be evicted", "cannot be evicted")
 	if drain.Err == nil && drain.Ends.IsZero() {
-		f.Figures = []report.Figure{{Name: "note", Text: endless}}
+		f.Figures = []report.Figure{report.FigureNote.Row(endless)}
 	}
 	if !drain.Ends.IsZero() && drain.Ends.After(n.At) {
 		f.Headline += " until " + n.Clock(drain.Ends) + " (deadline)"

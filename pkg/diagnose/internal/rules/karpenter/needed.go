@@ -171,7 +171,7 @@ func (n *nodeCase) needFinding(code report.Code, d *need) report.Finding {
 	}
 	if d.reported == nil && neededUnblocked(d.verdict) {
 		if n.Settlement().Removed(n.State.Name()) {
-			f.Figures = append(f.Figures, report.Figure{Name: "note", Text: "The simulation removes the node later, after other nodes."})
+			f.Figures = append(f.Figures, report.FigureNote.Row("The simulation removes the node later, after other nodes."))
 		}
 	}
 	return f

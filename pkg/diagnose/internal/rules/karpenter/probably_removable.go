@@ -73,11 +73,11 @@ func (n *nodeCase) probablyRemovable() report.Finding {
 		return f
 	}
 	if s := n.Settlement(); !n.Empty() && s.Complete() && len(s.Doubts) == 0 && !s.Removed(n.State.Name()) && len(s.Commands) > 0 {
-		f.Figures = append(f.Figures, report.Figure{Name: "note", Text: "In the forecast other nodes go first, and this one then stays."})
+		f.Figures = append(f.Figures, report.FigureNote.Row("In the forecast other nodes go first, and this one then stays."))
 	}
 	if c.headline != "" {
 		f.Title, f.Headline = "Not removed yet", c.headline
-		f.Figures = append([]report.Figure{{Name: "note", Text: check.Sentence(headline) + "."}}, f.Figures...)
+		f.Figures = append([]report.Figure{report.FigureNote.Row(check.Sentence(headline) + ".")}, f.Figures...)
 		f.Remedies = []report.Remedy{{Summary: "Check " + scaledown.LogOf(n.Cluster.Cluster, support.Karpenter) + " for this node, and for timeouts or failed validations of consolidation."}}
 	}
 	return f

@@ -101,7 +101,7 @@ func explainCapacity(c *facts.Pod, message string) capacity {
 	if at := nodeThatFitsNow(c, rooms); all && onlyStaleReasons && at != "" {
 		fits = true
 		because = append(because, report.Evidence{Source: "api:nodes/" + at, Field: "status.allocatable", Value: "enough", Means: "less what its pods request"})
-		figures = append(figures, report.Figure{Name: "note", Text: fmt.Sprintf("by pod requests, %s has enough free capacity", at)})
+		figures = append(figures, report.FigureNote.Row(fmt.Sprintf("by pod requests, %s has enough free capacity", at)))
 		remedies = []report.Remedy{{Summary: "Wait for the scheduler's next try, at most 5 minutes. If the pod is still Pending then, run this again: the node may have pods that were not read."}}
 	}
 	return capacity{headline, figures, because, remedies, fits, never}

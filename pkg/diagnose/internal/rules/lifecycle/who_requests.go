@@ -85,7 +85,7 @@ func preemptionInProgress(c *facts.Pod) (detail, bool) {
 			because: []report.Evidence{c.PodField("status.nominatedNodeName", node, "where the scheduler preempts pods"),
 				{Source: "api:pods/" + name, Field: "metadata.deletionTimestamp", Value: check.UTC(p.DeletionTimestamp.Time), Means: "when its grace period is over"}}}
 		if left := p.DeletionTimestamp.Sub(c.At); left > 0 {
-			d.figures = []report.Figure{{Name: "note", Text: fmt.Sprintf("its grace period ends in %s", check.Lasted(left))}}
+			d.figures = []report.Figure{report.FigureNote.Row(fmt.Sprintf("its grace period ends in %s", check.Lasted(left)))}
 			d.remedy = report.Remedy{Summary: "Wait for it, or give that workload a shorter terminationGracePeriodSeconds."}
 		} else {
 			d.remedy = report.Remedy{Summary: fmt.Sprintf("Check why %s has not terminated after its grace period.", name), Steps: change.ExplainPod(p.Namespace, p.Name)}

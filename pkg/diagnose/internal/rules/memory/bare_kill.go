@@ -193,7 +193,7 @@ func UntiedKill(c *facts.Pod) (report.Figure, report.Evidence, bool) {
 		if k.Global {
 			text += " when the node ran out of memory"
 		}
-		return report.Figure{Name: "note", Text: text + "; the log does not name the pod"}, k.quote("the process may have belonged to this pod"), true
+		return report.FigureNote.Row(text + "; the log does not name the pod"), k.quote("the process may have belonged to this pod"), true
 	}
 	return report.Figure{}, report.Evidence{}, false
 }

@@ -51,7 +51,7 @@ func startedSince(c *facts.Pod, failed []report.Finding) []report.Finding {
 		for i := range failed {
 			if f := &failed[i]; f.Subject.Container == k.Name && k.Running() {
 				since := c.Clocks([]time.Time{k.Status.State.Running.StartedAt.Time})
-				f.State, f.Figures = "a start failed", append([]report.Figure{{Name: "note", Text: "running since " + since + ", after a retry"}}, f.Figures...)
+				f.State, f.Figures = "a start failed", append([]report.Figure{report.FigureNote.Row("running since " + since + ", after a retry")}, f.Figures...)
 				f.Summary += " The container is running now."
 				f.Role = report.RolePast
 			}

@@ -61,26 +61,26 @@ func oomFigures(c *facts.Pod, v oomVerdict) []report.Figure {
 		if end.Reason == "Unknown" {
 			text = "the last run was stopped by an unrelated node or runtime restart"
 		}
-		out = append(out, report.Figure{Name: "note", Text: text})
+		out = append(out, report.FigureNote.Row(text))
 	}
 	if life := lifeOf(c, v); life > 0 {
 		out = append(out, report.FigureUptime.Row(check.Lasted(life)+" in the last run"))
 	}
 	if text := runningSinceKill(c, v); text != "" {
-		out = append(out, report.Figure{Name: "note", Text: text})
+		out = append(out, report.FigureNote.Row(text))
 	}
 	if v.container.Init && !v.container.Sidecar && c.Object.Status.Phase == corev1.PodPending {
-		waits := report.Figure{Name: "note", Text: "the other containers start only after this init container succeeds"}
+		waits := report.FigureNote.Row("the other containers start only after this init container succeeds")
 		if c.Object.Spec.RestartPolicy == corev1.RestartPolicyNever {
-			waits = report.Figure{Name: "note", Text: "restartPolicy Never prevents a restart, so the pod must be recreated"}
+			waits = report.FigureNote.Row("restartPolicy Never prevents a restart, so the pod must be recreated")
 		}
 		out = append(out, waits)
 	}
 	if others := survivorText(c, v); others != "" {
-		out = append(out, report.Figure{Name: "note", Text: "restartPolicy Never prevents a restart, and the pod stays Running while " + others})
+		out = append(out, report.FigureNote.Row("restartPolicy Never prevents a restart, and the pod stays Running while " + others))
 	}
 	if livesOn(c, v) {
-		out = append(out, report.Figure{Name: "note", Text: "the last kill did not end the main process"})
+		out = append(out, report.FigureNote.Row("the last kill did not end the main process"))
 	}
 	// A victim that held almost nothing, such as pause, says nothing about the usage.
 	if held := v.held(); held >= 1<<20 && !filled && len(out) < 4 {

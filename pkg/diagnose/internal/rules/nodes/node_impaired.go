@@ -165,7 +165,7 @@ func (n *Node) lastNotReadyCause(f *report.Finding) {
 		f.Figures = append(f.Figures, report.Figure{Name: "log", Text: check.Clip(e.words)})
 		f.Because = append(f.Because, e.evidence("why it was not ready, by its kubelet"))
 		if cause, known := diagnosis.Recognize(n.Node, e.words, e.table); known {
-			f.Figures = append([]report.Figure{{Name: "note", Text: f.Headline}}, f.Figures...)
+			f.Figures = append([]report.Figure{report.FigureNote.Row(f.Headline)}, f.Figures...)
 			cause.Describe(f)
 		}
 		return

@@ -252,7 +252,7 @@ func (n *Node) unreachable(cond corev1.NodeCondition, log kubeletLog, since stri
 	}
 	f.Remedies = []report.Remedy{{Summary: "Check whether the machine is up. If it is, read the kubelet's log.", Steps: nodefix.ReadKubeletLog(n.Node)}}
 	if n.Object.Spec.Unschedulable && n.PodsErr == nil && len(n.ownPods()) == 0 {
-		f.Figures = []report.Figure{{Name: "note", Text: "the node is cordoned and has only DaemonSet pods"}}
+		f.Figures = []report.Figure{report.FigureNote.Row("the node is cordoned and has only DaemonSet pods")}
 		f.Remedies[0].Summary = "The node was drained, so it was probably shut down on purpose. If not, check the machine and the kubelet's log."
 	}
 	if slices.ContainsFunc(n.Object.Spec.Taints, func(t corev1.Taint) bool { return t.Key == shutdownTaint }) {
@@ -300,7 +300,7 @@ func (n *Node) addOutageContext(f *report.Finding, cond corev1.NodeCondition) {
 	}
 	if len(others) > 0 {
 		f.Headline = fmt.Sprintf("it has not answered since %s, nor %s", check.UTC(at), check.Cut(otherNodes(others), 20))
-		f.Figures = append(f.Figures, report.Figure{Name: "note", Text: fmt.Sprintf("%d of %s stopped reporting at the same time", len(others)+1, check.Plural(len(nodes), "node"))})
+		f.Figures = append(f.Figures, report.FigureNote.Row(fmt.Sprintf("%d of %s stopped reporting at the same time", len(others)+1, check.Plural(len(nodes), "node"))))
 		f.Remedies[0].Summary = "Look for what these nodes share, not for each: the network or load balancer between them and the API server, a zone, a certificate. Their kubelets' logs name it."
 	}
 	events := n.EventsOf(func(e *corev1.Event) bool {

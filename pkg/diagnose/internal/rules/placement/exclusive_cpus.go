@@ -111,7 +111,7 @@ func (c *podView) ownersBeside(name string) []report.Figure {
 	if helper {
 		text += "; a fractional request would use the shared pool"
 	}
-	return []report.Figure{{Name: "note", Text: text}}
+	return []report.Figure{report.FigureNote.Row(text)}
 }
 
 // layout says where a set lies: NUMA nodes and whole cores.

@@ -42,7 +42,7 @@ func (n *nodeView) inferExclusiveCPUs(f *report.Finding) {
 	f.Because = because
 	f.State, f.Headline = "placed", check.Headline(fmt.Sprintf("the shared pool is CPUs %s and excludes %s", pool, withheld))
 	if int64(withheld.Size()) > entitled {
-		f.Figures = []report.Figure{{Name: "note", Text: fmt.Sprintf("listed pods account for up to %d; the rest may be allocated to deleted pods", entitled)}}
+		f.Figures = []report.Figure{report.FigureNote.Row(fmt.Sprintf("listed pods account for up to %d; the rest may be allocated to deleted pods", entitled))}
 		f.Remedies = []report.Remedy{{Summary: "Check the assignments in cpu_manager_state. The next admission or a kubelet restart releases the CPUs of deleted pods."}}
 	}
 }

@@ -100,7 +100,7 @@ func lostWithNode(c *facts.Pod, f *report.Finding, force report.Remedy) {
 	force.Summary = "Restore the node, and the deletion completes. If the machine is permanently off, force-delete the pod."
 	owner := metav1.GetControllerOfNoCopy(c.Object)
 	if other := replacement(c, owner); other != nil {
-		f.Figures = append(f.Figures, report.Figure{Name: "note", Text: check.Cut(fmt.Sprintf("replaced by %s on %s", other.Name, other.Spec.NodeName), 150)})
+		f.Figures = append(f.Figures, report.FigureNote.Row(check.Cut(fmt.Sprintf("replaced by %s on %s", other.Name, other.Spec.NodeName), 150)))
 		force.Summary = "Wait: the deletion completes when the node recovers or is deleted. If the machine is permanently off, force-delete the pod."
 	} else if owner != nil && owner.Kind == "StatefulSet" {
 		f.Figures = append(f.Figures, report.Figure{Name: "next", Text: "the StatefulSet creates no replacement until this pod is deleted"})
