@@ -33,7 +33,7 @@ func foldBlockers(blockers []scaledown.Cause, findings []report.Finding, lead in
 		names = append(names, cause.Name)
 	}
 	if needed && len(names) > 0 {
-		d.Figures = append(slices.Clip(d.Figures), report.FigureNote.Row("Also blocked by " + scaledown.Some(names) + ". The node is needed regardless."))
+		d.Figures = append(slices.Clip(d.Figures), report.FigureNote.Row("Also blocked by "+scaledown.Some(names)+". The node is needed regardless."))
 	}
 }
 

@@ -95,7 +95,7 @@ func (c *podView) fitRefused() []report.Finding {
 		f.Remedies = []report.Remedy{c.afresh()}
 		f.Remedies[0].Effect = "The requests of the active pods now leave enough free capacity."
 		f.Reason, f.Key, f.ShortFix = fitsNow, cmp.Or(f.Key, s.Reason), recreateShort
-		f.Figures = append(f.Figures, report.FigureNote.Row(c.Node.Name + " now has enough free capacity"))
+		f.Figures = append(f.Figures, report.FigureNote.Row(c.Node.Name+" now has enough free capacity"))
 		if ok {
 			f.Headline = c.nodeText() + " " + then
 			f.Remedies[0].Effect = "The pod now matches the node."

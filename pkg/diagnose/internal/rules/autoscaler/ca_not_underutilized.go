@@ -62,7 +62,7 @@ func caNotUnderutilized(a *Node) []report.Finding {
 		f.Because = append(f.Because, a.Field("metadata.labels["+u.GPULabel+"]", check.Cut(a.State.Node.Labels[u.GPULabel], 100), "on a GPU node only GPU utilization counts"))
 	}
 	if f.Cap(a.FlagConfidence(u.ThresholdFlag)); a.Unpublished(u.ThresholdFlag) {
-		f.Figures = append(f.Figures, report.FigureNote.Row("The threshold is assumed. " + scaledown.ProviderOf(a.Cluster.Cluster, support.ClusterAutoscaler).Name + " also removes busier nodes."))
+		f.Figures = append(f.Figures, report.FigureNote.Row("The threshold is assumed. "+scaledown.ProviderOf(a.Cluster.Cluster, support.ClusterAutoscaler).Name+" also removes busier nodes."))
 	}
 	f.Remedies = a.lessUse(u)
 	f.Key = string(u.Resource)

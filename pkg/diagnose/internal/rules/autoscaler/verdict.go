@@ -78,14 +78,14 @@ func (a *Node) probablyRemovable() report.Finding {
 		fmt.Sprintf("No known blocker applies to %s: %s, %s Cluster Autoscaler will probably remove it once it has been unneeded for %s.", "node "+a.State.Name(), what, group, scaledown.Span(length)), append(because, setting, a.Tie)...)
 	f.Headline, f.Arithmetic, f.Figures = headline, sum, a.overruled()
 	if cost, known := a.Cluster.Karpenter.Price(a.State); known {
-		f.Figures = append(f.Figures, report.FigureNote.Row("Removing the node saves " + scaledown.Monthly(cost) + "."))
+		f.Figures = append(f.Figures, report.FigureNote.Row("Removing the node saves "+scaledown.Monthly(cost)+"."))
 		f.Because = append(f.Because, scaledown.PriceEvidence(a.Node))
 	}
 	if a.Group == nil {
 		f.Headline += ", unless its group is at minimum size"
 	}
 	if _, _, marked := autoscaler.TaintOf(a.State.Node, autoscaler.DeletionCandidateTaint); !marked && a.Writes() && a.Status.ScaleDown.Status != "" {
-		f.Figures = append(f.Figures, report.FigureNote.Row("Cluster Autoscaler has not marked the node as a candidate. If it stays for another " + scaledown.Span(length) + ", read the autoscaler's log: other candidates or a hidden setting may keep it."))
+		f.Figures = append(f.Figures, report.FigureNote.Row("Cluster Autoscaler has not marked the node as a candidate. If it stays for another "+scaledown.Span(length)+", read the autoscaler's log: other candidates or a hidden setting may keep it."))
 	}
 	return f
 }

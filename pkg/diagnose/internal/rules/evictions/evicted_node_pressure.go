@@ -97,7 +97,7 @@ func evictedFinding(c *facts.Pod, t nodepressure.Eviction) report.Finding {
 		f.Remedies = []report.Remedy{{Summary: "Free memory on the node. A Guaranteed pod is evicted only because of other usage, such as system services.", Instead: []string{"To have other pods evicted first, raise the pod's priority.", "If the eviction threshold is higher than the node needs, lower it."}}}
 	}
 	if since := clearedAt(c.Node, corev1.NodeConditionType(t.Conditions)); since.After(c.Object.CreationTimestamp.Time) && len(nodepressure.Reported(c.Node)) == 0 {
-		f.Figures = append(f.Figures, report.FigureNote.Row("the pressure cleared at " + c.Clocks([]time.Time{since})))
+		f.Figures = append(f.Figures, report.FigureNote.Row("the pressure cleared at "+c.Clocks([]time.Time{since})))
 		f.Remedies = []report.Remedy{{Summary: "Delete this pod and recreate it, unless its controller already has. The node accepts pods again; if the pressure returns, check what fills the node.", Steps: change.Delete(change.Pod(c.Object.Namespace, c.Object.Name))}}
 		if metav1.GetControllerOfNoCopy(c.Object) == nil { // deleting it would lose its spec
 			f.Remedies[0] = fix.Remake(c, "Recreate this pod: the node accepts pods again. If the pressure returns, check what fills the node.")

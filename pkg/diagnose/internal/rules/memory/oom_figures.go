@@ -77,7 +77,7 @@ func oomFigures(c *facts.Pod, v oomVerdict) []report.Figure {
 		out = append(out, waits)
 	}
 	if others := survivorText(c, v); others != "" {
-		out = append(out, report.FigureNote.Row("restartPolicy Never prevents a restart, and the pod stays Running while " + others))
+		out = append(out, report.FigureNote.Row("restartPolicy Never prevents a restart, and the pod stays Running while "+others))
 	}
 	if livesOn(c, v) {
 		out = append(out, report.FigureNote.Row("the last kill did not end the main process"))

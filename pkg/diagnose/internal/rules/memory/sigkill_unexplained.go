@@ -58,7 +58,7 @@ func unexplained(c *facts.Pod, k facts.Container, end *corev1.ContainerStateTerm
 		f.Remedies[0].Summary += " If it was the container's limit, raise limits.memory."
 		f.Remedies = append(f.Remedies, more)
 	}
-	f.Figures = append(f.Figures, report.FigureNote.Row(others + " could also have sent the signal; no failed probe or pod deletion explains it"))
+	f.Figures = append(f.Figures, report.FigureNote.Row(others+" could also have sent the signal; no failed probe or pod deletion explains it"))
 	return f
 }
 
