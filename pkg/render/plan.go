@@ -183,6 +183,9 @@ func planOutlook(r report.Report) (lines []string) {
 	plan := r.Plan
 	if plan.Saves != nil && len(plan.Steps) > 0 {
 		lines = append(lines, "Now: "+planForecast(plan))
+		if removesAll := plan.Applied == nil && plan.Steps[len(plan.Steps)-1].After.Nodes == 0; removesAll {
+			lines = append(lines, "Only autoscaled nodes are counted. Their pods fit on the other nodes.")
+		}
 	}
 	return slices.Concat(lines, planTurnover(plan, r.Connection), planLater(plan))
 }

@@ -34,7 +34,7 @@ func (in intent) recreateBare(why string) plan {
 		p.summary = fmt.Sprintf("%s Pod %s must be recreated from its manifest, because a copy %s.", summary, pod.Name, harm)
 		if !in.want.Empty() {
 			p.steps = change.SetResources(change.Pod(pod.Namespace, pod.Name), in.want).Manual().In("the manifest of pod " + pod.Name).
-				Then(change.ByHand("Delete the pod, and create it from that manifest."))
+				Then(change.ByHand("Delete pod " + pod.Name + ", and create it from that manifest."))
 		}
 		return p
 	}

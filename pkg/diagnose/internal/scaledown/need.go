@@ -70,7 +70,7 @@ func NoPlaceText(need *placement.Need) (headline, detail string) {
 	case len(headline) > check.LongestHeadline:
 		return check.Headline("a pod" + rest), "Pod " + pod + cmp.Or(detail, " cannot move.")
 	case detail != "":
-		detail = "It" + detail
+		detail = "Pod " + pod + detail
 	}
 	return headline, detail
 }

@@ -75,6 +75,7 @@ func (c *Pod) pressureFinding(k facts.Container, waited, used float64) report.Fi
 	wanted := min(used/max(1-waited, 0.01), 1)
 	f.Arithmetic = fmt.Sprintf("%s / (1 - %s) = %s wanted, at most 1 CPU", check.Cores(used), check.Percent(waited), check.Cores(wanted))
 	if code == report.CPUSharedPoolCrowded {
+		f.Figures = append(f.Figures, report.FigureCause.Row("The node has idle CPUs, which other pods may hold exclusively"))
 		f.Remedies = append(f.Remedies, report.Remedy{Summary: "See which pods hold exclusive CPUs, and how many CPUs are left to share.", Steps: change.Plugin("placement", c.Node.Name)})
 	}
 	if wanted > k.Resources.Requests.Cpu().AsApproximateFloat64() {

@@ -21,7 +21,7 @@ func (n *nodeCase) replacementText(d *need) string {
 		if n.gateIsMoot(d) && d.verdict.Cheaper == 0 {
 			return "no cheaper instance type fits, so SpotToSpotConsolidation would not replace it alone"
 		} else if n.gateIsMoot(d) {
-			return fmt.Sprintf("%s, too few to replace it alone even with SpotToSpotConsolidation", cheaperTypes(fmt.Sprint(d.verdict.Cheaper)))
+			return fmt.Sprintf("%s, too few to replace a single spot node; merging several has no such minimum", cheaperTypes(fmt.Sprint(d.verdict.Cheaper)))
 		}
 		return "the replacement would be spot, and SpotToSpotConsolidation is disabled"
 	case placement.TooFewSpot:
