@@ -138,8 +138,10 @@ func (l *life) step(ctx context.Context, t *testing.T) string {
 	case 1:
 		// The cluster has no metrics, so the HPA follows its bounds.
 		l.edit(ctx, t, autoscalers, "api", `{"spec":{"minReplicas":8,"maxReplicas":9}}`)
-		l.scale(ctx, t, pdbPool+"-batch", 1)
-		l.scale(ctx, t, pinnedPool+"-batch", 1)
+		if l.steps < 2*cycle { // a third launch and removal within 15 minutes would be high turnover
+			l.scale(ctx, t, pdbPool+"-batch", 1)
+			l.scale(ctx, t, pinnedPool+"-batch", 1)
+		}
 		return "scale-up"
 	case 2, 7:
 		for _, name := range []string{"web", frozenPool + "-batch"} {
