@@ -164,7 +164,8 @@ func nodeTiers(r check.Ranking, v *report.NodeVerdict, supposed bool) []check.Ti
 	return weighChurn(r, tiers, "Node")
 }
 
-// weighChurn puts high turnover before all that keeps nodes, and after a critical problem or a fault of the node that was asked about.
+// weighChurn puts high turnover before all that keeps nodes, and after a critical problem. A fault or a lasting blocker of the node that
+// was asked about also comes first: that node is not among those that are replaced.
 func weighChurn(r check.Ranking, tiers []check.Tier, asked string) []check.Tier {
 	i := slices.IndexFunc(r.Findings, func(f report.Finding) bool { return f.Code.Has(report.Churn) })
 	if i < 0 {
@@ -173,7 +174,8 @@ func weighChurn(r check.Ranking, tiers []check.Tier, asked string) []check.Tier 
 	tiers[i] = tierLast
 	f := r.Findings[check.Lead(r.Findings, tiers)]
 	_, problem := problemTier(f)
-	nodeFault := asked == "Node" && f.Subject.Kind != "NodePool" && !scaledown.AboutSize(f)
+	lastingBlocker := scaledown.Blocks(f) && !isNeed(f) && !f.Passing
+	nodeFault := asked == "Node" && f.Subject.Kind != "NodePool" && (lastingBlocker || !scaledown.AboutSize(f))
 	if outranksChurn := problem && (nodeFault || f.Severity == report.Critical); !outranksChurn {
 		tiers[i] = tierChurn
 	}

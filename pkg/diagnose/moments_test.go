@@ -37,6 +37,17 @@ func TestMoments(t *testing.T) {
 	}
 }
 
+// The pool replaces its empty nodes every five minutes, while do-not-disrupt pods hold two others.
+func TestBlockerLeadsItsNodeInAPoolWithHighTurnover(t *testing.T) {
+	s := bundletest.OpenTestBundle(t, "testdata/churn-beside-blocker.tar.gz")
+	if r, err := NodePool(s, "pinned", Options{}); err != nil || r.Answer.Code != report.HighTurnover {
+		t.Errorf("the pool: %+v, %v", r.Answer, err)
+	}
+	if r, err := Node(s, "kwok-pinned-gkb55-voleglacier-7-yu5htdz9ck-3294322792", Options{}); err != nil || r.Answer.Code != report.PodDoNotDisrupt {
+		t.Errorf("the node: %+v, %v", r.Answer, err)
+	}
+}
+
 func findingsAboutHealthy(t *testing.T, s *snapshot.Snapshot) (found []report.Finding) {
 	t.Helper()
 	add := func(r report.Report, err error) {

@@ -206,6 +206,8 @@ func TestSweepReversingNamesChangesOnlyNames(t *testing.T) {
 			continue
 		}
 		ask := asker(snapshotOf(t, names.files(t, files)))
+		// A fix that frees some of several equal nodes is shown for those that the simulation takes first, which their names decide.
+		var nodeFixesBefore, nodeFixesAfter []string
 		for _, key := range b.keys() {
 			after, err := ask(names.text(key))
 			if err != nil {
@@ -213,12 +215,31 @@ func TestSweepReversingNamesChangesOnlyNames(t *testing.T) {
 				continue
 			}
 			compared++
-			if lost, gained := difference(names.verdict(b.reports[key]), names.verdict(after)); len(lost)+len(gained) > 0 {
+			was, now := names.verdict(b.reports[key]), names.verdict(after)
+			if strings.HasPrefix(key, "node/") {
+				was, now = moveFixes(was, &nodeFixesBefore), moveFixes(now, &nodeFixesAfter)
+			}
+			if lost, gained := difference(was, now); len(lost)+len(gained) > 0 {
 				t.Errorf("%s %s: was %q, now %q", b.name, key, lost, gained)
 			}
 		}
+		if lost, gained := difference(nodeFixesBefore, nodeFixesAfter); len(lost)+len(gained) > 0 {
+			t.Errorf("%s: the fixes of its nodes were %q, now %q", b.name, lost, gained)
+		}
 	}
 	atLeast(t, compared, 1000, "answers")
+}
+
+// moveFixes moves the lines of a verdict's fix to a list, and returns the others.
+func moveFixes(verdict []string, to *[]string) (rest []string) {
+	for _, line := range verdict {
+		if strings.HasPrefix(line, "fix ") {
+			*to = append(*to, line)
+		} else {
+			rest = append(rest, line)
+		}
+	}
+	return rest
 }
 
 // difference returns the lines that occur more often in a, and those that occur more often in b.
