@@ -21,6 +21,10 @@ const (
 	maxAdviceEffort       = 20_000_000
 	adviceEffortPerObject = 2_000
 	allAdviceEffort       = 2 * maxAdviceEffort
+	// Each search simulates the whole cluster, so one for every pool would take quadratic time. A command makes minSearches, and more
+	// while their number times the nodes is below maxSearchedNodes.
+	minSearches      = 4
+	maxSearchedNodes = 1_200
 	// maxTrimmed is the most fixes of a path of which each is tried without.
 	maxTrimmed = 8
 )
@@ -81,12 +85,16 @@ func (a *Advisor) muteGaps() (restore func()) {
 func (a *Advisor) steps(pools ...string) []step {
 	key := strings.Join(pools, "\n")
 	steps, searched := a.plans[key]
-	if s := a.ask(pools); s != nil && !searched {
+	if s := a.ask(pools); s != nil && !searched && a.maySearch() {
 		s.findOversized()
 		steps, _ = s.run()
 		a.plans[key] = steps
 	}
 	return steps
+}
+
+func (a *Advisor) maySearch() bool {
+	return len(a.plans) < minSearches || len(a.plans)*len(a.in.Nodes) < maxSearchedNodes
 }
 
 // FirstStep is that of the plan for some NodePools or node groups; nil without one.
@@ -179,7 +187,7 @@ func (a *Advisor) Instead(edits []change.Edit) (nodes []string) {
 // bySetting is a change of settings after which the autoscaler removes the node, such as by merging it with another.
 func (a *Advisor) bySetting(node string) *Step {
 	s := a.ask(nil)
-	if s == nil {
+	if s == nil || !a.maySearch() {
 		return nil
 	}
 	if a.moves == nil {
