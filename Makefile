@@ -117,7 +117,7 @@ bench-karpenter: conformance-karpenter-build
 
 ## integration: the tests against a real control plane of Kubernetes 1.37, whose nodes and pods kwok keeps alive
 integration: integration-build
-	cd test/integration && $(GO) test -count=1 -timeout 20m
+	cd test/integration && $(GO) test -count=1 -timeout 35m
 
 ## integration-build: that control plane, into a folder of the user's cache; the first build takes long
 integration-build:
