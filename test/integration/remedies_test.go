@@ -145,8 +145,10 @@ func needsMachine(steps change.Steps) bool {
 	})
 }
 
-// unloadable are the cases whose objects this API server rejects: a v1beta1 NodePool, and a pod that already has an ephemeral container.
-var unloadable = []string{"724-machine-that-does-not-join", "804-made-anew-after-kubectl-debug"}
+// unloadable are the cases whose objects this API server rejects: a v1beta1 NodePool, a pod that already has an ephemeral container, a
+// volume that was recorded without its ConfigMap's name, and a pod whose PriorityClass was not recorded.
+var unloadable = []string{"724-machine-that-does-not-join", "804-made-anew-after-kubectl-debug", "1005-cronjob-killed-while-it-is-read",
+	"1049-node-is-smaller-than-karpenter-thinks"}
 
 // otherAPIs are the resources of products that are not installed on this API server.
 var otherAPIs = []string{"provisioners.karpenter.sh", "machineconfigpools", "machines.machine.openshift.io", "machines.cluster.x-k8s.io"}
@@ -155,7 +157,7 @@ var otherAPIs = []string{"provisioners.karpenter.sh", "machineconfigpools", "mac
 func cannotRunHere(steps change.Steps) bool {
 	return slices.ContainsFunc(steps, func(step change.Step) bool {
 		return len(step.Pipeline) > 0 && slices.ContainsFunc(step.Pipeline[0], func(word string) bool {
-			return word == "--watch" || word == "verify" || slices.Contains(otherAPIs, word)
+			return word == "--watch" || word == "-w" || word == "verify" || slices.Contains(otherAPIs, word)
 		})
 	})
 }
