@@ -110,7 +110,10 @@ func disruptedInWindow(p *Pool) []report.Finding {
 	if !p.WithoutPods || p.hasInvalid() {
 		return nil
 	}
-	inside := slices.DeleteFunc(slices.Clone(p.recent()), func(d turnover.Disruption) bool { return p.blockingWindow(d) < 0 })
+	// A deletion without a recorded reason may be an administrator's, which says nothing about the window.
+	inside := slices.DeleteFunc(slices.Clone(p.recent()), func(d turnover.Disruption) bool {
+		return d.Reason == turnover.Deleted || p.blockingWindow(d) < 0
+	})
 	if len(inside) == 0 {
 		return nil
 	}
@@ -134,7 +137,7 @@ func disruptedInWindow(p *Pool) []report.Finding {
 	}
 	if len(open) == 0 {
 		f.Reason, f.Remedies = "NotBudgeted", notBudgetedAdvice(last.Reason)
-		f.Figures = []report.Figure{removed, report.FigureCause.Row(window + " cannot delay expiration, interruptions or deletions")}
+		f.Figures = []report.Figure{removed, report.FigureCause.Row(window + " cannot delay expiration, interruptions or repairs")}
 		return []report.Finding{f}
 	}
 	f.Reason, f.Remedies = "ReasonNotListed", p.closeWindowFor(i, open, inside)
