@@ -175,7 +175,8 @@ func weighChurn(r check.Ranking, tiers []check.Tier, asked string) []check.Tier 
 	f := r.Findings[check.Lead(r.Findings, tiers)]
 	_, problem := problemTier(f)
 	lastingBlocker := scaledown.Blocks(f) && !isNeed(f) && !f.Passing
-	nodeFault := asked == "Node" && f.Subject.Kind != "NodePool" && (lastingBlocker || !scaledown.AboutSize(f))
+	aboutAskedNode := asked == "Node" && f.Subject.Kind != "NodePool"
+	nodeFault := aboutAskedNode && (lastingBlocker || !scaledown.AboutSize(f))
 	if outranksChurn := problem && (nodeFault || f.Severity == report.Critical); !outranksChurn {
 		tiers[i] = tierChurn
 	}

@@ -2,8 +2,11 @@ package diagnose
 
 import (
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+
+	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -32,6 +35,28 @@ func TestMoments(t *testing.T) {
 				if f.Code == report.DestinationConsolidateAfter && !f.Passing {
 					t.Errorf("a timer of 30 s is a lasting cause: %s", f.Summary)
 				}
+			}
+		})
+	}
+}
+
+// TestPhases asks about moments that `make e2e-programs PROGRAMS_FLAGS=-phases` saved. In warmup's phase 8, the container restarted
+// after the node's files were read.
+func TestPhases(t *testing.T) {
+	for moment, want := range map[string]report.Reason{
+		"exporter.phase-0": "SustainedThrottling", "exporter.phase-5": "SustainedThrottling",
+		"warmup.phase-5": "SustainedThrottling", "warmup.phase-8": "SustainedThrottling", "starter.phase-7": "ProbeFailed",
+	} {
+		t.Run(moment, func(t *testing.T) {
+			s := bundletest.OpenTestBundle(t, "testdata/phases/"+moment+".tar.gz")
+			pods, err := s.Pods()
+			app, _, _ := strings.Cut(moment, ".")
+			i := slices.IndexFunc(pods, func(p corev1.Pod) bool { return strings.HasPrefix(p.Name, app+"-") })
+			if i < 0 {
+				t.Fatalf("no pod of %s: %v", app, err)
+			}
+			if r, err := Pod(s, pods[i].Namespace, pods[i].Name, Options{}); err != nil || r.Answer.Reason != want {
+				t.Errorf("%+v, %v; want %s", r.Answer, err, want)
 			}
 		})
 	}

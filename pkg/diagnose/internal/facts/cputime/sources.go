@@ -16,7 +16,7 @@ var Measurements = facts.OfPod(func(c *facts.Pod) []Measurement {
 	var out []Measurement
 	for _, k := range Containers(c) {
 		if k.Own().Limited() {
-			out = append(out, fromCgroups(c, k))
+			out = append(out, fromRunOrEarlierRuns(c, k))
 		}
 	}
 	if len(Containers(c)) > 0 {
@@ -72,13 +72,40 @@ func fromTotals(c *facts.Pod, k facts.Container) (Measurement, bool) {
 
 // fromEarlierRuns reads the pod's cgroup, which outlives the cgroup of its only container and has the same quota.
 func fromEarlierRuns(c *facts.Pod, k facts.Container) (Measurement, bool) {
-	betweenRuns := !c.Ended() && !k.Running() && k.End() != nil
-	if c.GroupsErr != nil || len(c.Containers()) != 1 || !betweenRuns {
+	if c.GroupsErr != nil || len(c.Containers()) != 1 || !readBetweenRuns(c, k) {
 		return Measurement{}, false
 	}
 	m := Shared(c)[0].Totals()
 	m.Window, m.Stopped = EarlierRuns, false
 	return m, m.Periods >= cgroup.SurePeriods
+}
+
+// fromRunOrEarlierRuns prefers the earlier runs to one that began after the last sample, and has not counted a period yet.
+func fromRunOrEarlierRuns(c *facts.Pod, k Container) Measurement {
+	own := fromCgroups(c, k)
+	if own.Periods > 0 || !k.Running() {
+		return own
+	}
+	if earlier, ok := fromEarlierRuns(c, k.Container); ok && earlier.Limited() {
+		return earlier.For(c, Container{Container: k.Container})
+	}
+	return own
+}
+
+// readBetweenRuns reports whether a container was waiting for its restart when the cgroups were read. Its status is read later.
+func readBetweenRuns(c *facts.Pod, k facts.Container) bool {
+	if c.Ended() || k.End() == nil {
+		return false
+	}
+	if !k.Running() {
+		return true
+	}
+	samples := c.Files.Samples()
+	if len(samples) == 0 {
+		return false
+	}
+	last := samples[len(samples)-1]
+	return last.HasTime && !k.Status.State.Running.StartedAt.Time.Before(last.Time)
 }
 
 // fromUsage compares the kubelet's or the Metrics API's recent average with limits.cpu.
