@@ -27,7 +27,7 @@ var logTails = []int{1000, 100, 10}
 var errLogGone = errors.New("the kubelet no longer has this log")
 
 // readLogs reads, in the background, the log tails of the selected containers on a node. It reads nothing if the kubelet failed with
-// kubeletErr.
+// kubeletErr. A pod's status decides which run is the current and which the previous one, so call it after the last reading of the pods.
 func (c *collector) readLogs(ctx context.Context, node string, kubeletErr error) {
 	if !c.nodes.programs.inspect || kubeletErr != nil {
 		return

@@ -92,6 +92,40 @@ func TestLogsOfContainersAskedAbout(t *testing.T) {
 	}
 }
 
+// A crash-looping container enters back-off while its node is read. The run that crashed is then the previous one.
+func TestLogsFollowTheLastReadingOfThePod(t *testing.T) {
+	s := logServer(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.FormValue("previous") == "true" {
+			fmt.Fprint(w, heapFull)
+		}
+	})
+	var nodeRead atomic.Bool
+	later := s.answer
+	s.answer = func(w http.ResponseWriter, r *http.Request) bool {
+		if strings.Contains(r.URL.Path, "/proxy/") {
+			nodeRead.Store(true)
+		}
+		if nodeRead.Load() || !strings.HasSuffix(r.URL.Path, "/pods/web-0") {
+			return later(w, r)
+		}
+		fmt.Fprint(w, `{"metadata":{"name":"web-0","namespace":"shop","uid":"uid-web-0"},"spec":{"nodeName":"n1"},`+
+			`"status":{"containerStatuses":[{"name":"app","state":{"terminated":{"exitCode":1}}}]}}`)
+		return true
+	}
+	snap := s.collect(t, Request{Pods: web.Pods, Inspect: true, Container: "app", Access: AccessExec})
+	data, err := snap.File(previousLog)
+	if err != nil {
+		t.Fatal(err)
+	}
+	log, err := program.ParseLog(data)
+	if _, found := log.Find(program.JVMHeapFull); err != nil || !found {
+		t.Errorf("the previous log is %s, %v; want the heap error", data, err)
+	}
+	if _, err := snap.File(program.LogFile("shop", "web-0", "app", false)); err == nil {
+		t.Error("a container in back-off has a current log")
+	}
+}
+
 // Whatever the log is, it costs only its own evidence, and none of its text is kept.
 func TestLogsAreReducedToSignatures(t *testing.T) {
 	var sent atomic.Int64

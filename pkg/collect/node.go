@@ -119,7 +119,6 @@ func (c *collector) node(ctx context.Context, name string, object nodeObject) {
 	if c.told(name) { // some of it: what takes long on a busy node is no silence
 		silent = nil
 	}
-	c.readLogs(ctx, name, silent)
 	c.readConfigMaps(ctx, name)
 	if len(metrics) > 0 {
 		c.skipSecondSample(name, configz, metrics, received)
@@ -128,6 +127,7 @@ func (c *collector) node(ctx context.Context, name string, object nodeObject) {
 	if c.nodes.access != AccessAPI {
 		c.readPodsAgain(ctx, name)
 	}
+	c.readLogs(ctx, name, silent)
 	if !all && !measured {
 		c.mu.Lock()
 		c.unmeasured[name] = true
