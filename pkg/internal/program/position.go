@@ -66,6 +66,8 @@ func (p *position) advance(w word, kept bool) {
 		starts = w.shellWord
 	}
 	switch {
+	case p.inShell && w.first: // the script's $0; "$@" passes on the arguments after it
+		p.inShell = false
 	case p.pastMain || p.lost || !starts:
 	case p.inShell && (strings.Contains(w.text, "`") || strings.Count(w.text, "(") > strings.Count(w.text, ")")):
 		p.lost = true

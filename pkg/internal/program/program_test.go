@@ -57,6 +57,7 @@ func TestFlagsByPosition(t *testing.T) {
 		"node|.|--max-old-space-size=64|--threads=2":               "node --threads=2 MAIN --max-old-space-size=64",
 		`sh|-c|exec java -Dname="a b" $OPTS -Xmx1g "a.jar" -Xms1g`: "... java -Xmx1g MAIN -Xms1g",
 		"sh|-c|java $(cat a b) -Xmx1g -jar a.jar":                  "... java -Xmx1g",
+		`sh|-c|exec java "$@"|sh|-Xmx1g|Main|-Xms1g`:               "... java -Xmx1g MAIN -Xms1g",
 		"sh|-c|java Setup && java -Xmx1g Main":                     "... java -Xmx1g",
 		"start.sh|server|-Xmx1g":                                   "-Xmx1g",
 		"java node -Xmx1g":                                         "java node -Xmx1g", // as older bundles have it
