@@ -39,21 +39,25 @@ func (c *collector) readLogs(ctx context.Context, node string, kubeletErr error)
 			}
 			justCrashed := s.State.Terminated != nil && crashed(s)
 			if s.State.Running != nil || justCrashed {
-				c.work.Go(func() { c.readLog(ctx, pod, s.Name, false) })
+				c.work.Go(func() { c.readLog(ctx, pod, s, false) })
 			}
 			if s.State.Terminated == nil && s.LastTerminationState.Terminated != nil {
-				c.work.Go(func() { c.readLog(ctx, pod, s.Name, true) })
+				c.work.Go(func() { c.readLog(ctx, pod, s, true) })
 			}
 		}
 	}
 }
 
 // readLog keeps only the signatures. No text of the response reaches the snapshot, not even that of an error.
-func (c *collector) readLog(ctx context.Context, pod *corev1.Pod, container string, previous bool) {
+func (c *collector) readLog(ctx context.Context, pod *corev1.Pod, s corev1.ContainerStatus, previous bool) {
 	c.nodes.programs.logSlot <- struct{}{} // those that hold one end with ctx
 	defer func() { <-c.nodes.programs.logSlot }()
-	file := program.LogFile(pod.Namespace, pod.Name, container, previous)
-	log, err := c.client.scanLog(ctx, pod, container, previous)
+	file := program.LogFile(pod.Namespace, pod.Name, s.Name, previous)
+	log, err := c.client.scanLog(ctx, pod, s.Name, previous)
+	if errors.Is(err, errLogGone) && s.State.Waiting != nil {
+		// The kubelet removes a run's log when the next run ends. The status lags behind, and the last crash is the current log.
+		log, err = c.client.scanLog(ctx, pod, s.Name, false)
+	}
 	if err == nil {
 		err = c.builder.Add(file, log.JSON())
 	}

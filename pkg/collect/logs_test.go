@@ -113,6 +113,25 @@ func TestLogsFollowTheLastReadingOfThePod(t *testing.T) {
 		return true
 	}
 	snap := s.collect(t, Request{Pods: web.Pods, Inspect: true, Container: "app", Access: AccessExec})
+	wantHeapError(t, snap)
+	if _, err := snap.File(program.LogFile("shop", "web-0", "app", false)); err == nil {
+		t.Error("a container in back-off has a current log")
+	}
+}
+
+func TestLogOfALaterCrashReplacesOneThatIsGone(t *testing.T) {
+	snap := logServer(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.FormValue("previous") == "true" {
+			fmt.Fprint(w, "unable to retrieve container logs for containerd://f8d9")
+		} else {
+			fmt.Fprint(w, heapFull)
+		}
+	}).collect(t, inspectWeb)
+	wantHeapError(t, snap)
+}
+
+func wantHeapError(t *testing.T, snap *snapshot.Snapshot) {
+	t.Helper()
 	data, err := snap.File(previousLog)
 	if err != nil {
 		t.Fatal(err)
@@ -120,9 +139,6 @@ func TestLogsFollowTheLastReadingOfThePod(t *testing.T) {
 	log, err := program.ParseLog(data)
 	if _, found := log.Find(program.JVMHeapFull); err != nil || !found {
 		t.Errorf("the previous log is %s, %v; want the heap error", data, err)
-	}
-	if _, err := snap.File(program.LogFile("shop", "web-0", "app", false)); err == nil {
-		t.Error("a container in back-off has a current log")
 	}
 }
 
