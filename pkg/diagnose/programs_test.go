@@ -174,6 +174,13 @@ func TestRecordedBuildNamesItsJobs(t *testing.T) {
 	}
 }
 
+// Redis was killed after 6 minutes, which only its events show, and then after 38 s. verify reads those events too.
+func TestRecordedWatchCoversEarlierRuns(t *testing.T) {
+	if fix := recordedProgram(t, "wishlist.1").Answer.Fix; fix == nil || !strings.HasSuffix(fix.Verify, "--for 13m") {
+		t.Errorf("%+v, want a watch of twice 6m14s", fix)
+	}
+}
+
 func TestScanLeavesOutDebugPods(t *testing.T) {
 	r, err := Scan(openProgram(t, "backup.healthy"), Scope{Pods: &workload.Selection{}}, Options{})
 	if err != nil || len(r.Scan.Rows) > 0 {

@@ -1,6 +1,7 @@
 package watch
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -14,9 +15,9 @@ import (
 
 // observeEvents finds the time to failure of pods that are gone. Their Started events outlive them by an hour, and count the restarts.
 func (l *Log) observeEvents(s *snapshot.Snapshot) {
-	harmless := map[types.UID]bool{} // restarted by a reboot, a resize or a new image
+	harmless := map[types.UID]bool{}
 	for _, e := range s.EventsFor("SandboxChanged", "Killing") {
-		if m, _ := exits.Stops.Match(e.Message); m.Fix != "" && m.Reason != "FailedPostStartHook" {
+		if isHarmlessStop(*e) {
 			harmless[e.InvolvedObject.UID] = true
 		}
 	}
@@ -30,6 +31,27 @@ func (l *Log) observeEvents(s *snapshot.Snapshot) {
 			l.rememberFailure(End{Container: container, Started: at.Add(-lasted), At: at, Earlier: true})
 		}
 	}
+}
+
+// isHarmlessStop reports whether a container was restarted by a reboot, a resize or a new image.
+func isHarmlessStop(e corev1.Event) bool {
+	m, _ := exits.Stops.Match(e.Message)
+	return m.Fix != "" && m.Reason != "FailedPostStartHook"
+}
+
+// meanRunOf is what [Log.observeEvents] will find once a fix has replaced this pod. Its status has only the last run. "" is any container.
+func meanRunOf(c *facts.Pod, container string) time.Duration {
+	if slices.ContainsFunc(c.PodEvents("SandboxChanged", "Killing"), isHarmlessStop) {
+		return 0
+	}
+	var longest time.Duration
+	for _, e := range c.PodEvents("Started") {
+		if name := facts.EventContainer(e); name != "" && cmp.Or(container, name) == name {
+			lasted, _ := meanRun(&e)
+			longest = max(longest, lasted)
+		}
+	}
+	return longest
 }
 
 func (l *Log) ownsGonePod(pod corev1.ObjectReference) bool {
