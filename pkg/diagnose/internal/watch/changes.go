@@ -145,9 +145,9 @@ func (v *Verdict) changeFigure() []report.Figure {
 	const maxNamed = 3
 	switch {
 	case v.unchanged() && (v.before.failure != nil || v.failed()):
-		return []report.Figure{{Name: "applied", Text: "no change: resources, images and settings are those that failed"}}
+		return []report.Figure{{Name: "applied", Text: "no change: resources, images, args and env are those that failed"}}
 	case v.unchanged():
-		return []report.Figure{{Name: "applied", Text: "no change: resources, images and settings are those of the previous revision"}}
+		return []report.Figure{{Name: "applied", Text: "no change: resources, images, args and env are those of the previous revision"}}
 	case len(v.changes) == 0:
 		return nil
 	}

@@ -159,7 +159,7 @@ func (v *Verdict) Describe(d *check.Draft) {
 			d.ShowFirst(f)
 		}
 	} else {
-		first, last := slices.Concat(v.changeFigure(), v.throttledFigure(all)), v.timeFigure()
+		first, last := slices.Concat(v.changeFigure(), v.throttledFigure(all)), slices.Concat(v.unmeasuredFigure(), v.timeFigure())
 		d.Figures = slices.Concat(first, v.usageFigures(all, report.MaxFigures-len(first)-len(last)), last)
 	}
 	if i := slices.IndexFunc(all, func(k report.WatchedContainer) bool { return k.Samples > 0 }); i >= 0 && Owns(d.Finding) {
@@ -188,6 +188,15 @@ func (v *Verdict) throttledFigure(all []report.WatchedContainer) []report.Figure
 		return nil
 	}
 	return []report.Figure{{Name: "throttled", Share: highest, Text: "in " + check.Percent(*highest) + " of CFS periods"}}
+}
+
+// unmeasuredFigure says why a raised memory limit gets no settle command. A short run can end before its cgroup is read.
+func (v *Verdict) unmeasuredFigure() []report.Figure {
+	names := v.raisedWithoutPeak()
+	if v.State != report.StateFixed || len(names) == 0 {
+		return nil
+	}
+	return []report.Figure{{Name: "sizing", Text: "the full peak of " + check.Join(names) + " was not measured, so a lower limit may be enough"}}
 }
 
 // title is "Fixed" only if a failure is known that the watch has outlasted.

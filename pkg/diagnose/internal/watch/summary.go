@@ -128,6 +128,19 @@ func (v *Verdict) Demands() []Demand {
 	return out
 }
 
+// raisedWithoutPeak are the containers whose memory limit the fix raised, and that have no [Demand].
+func (v *Verdict) raisedWithoutPeak() []string {
+	var names []string
+	demands := v.Demands()
+	for _, sum := range v.Containers() {
+		memory, _ := v.limitsOf(&Container{Name: sum.Name, MemoryLimit: sum.LimitBytes})
+		if memory.raised() && !slices.ContainsFunc(demands, func(d Demand) bool { return d.Container == sum.Name }) {
+			names = append(names, sum.Name)
+		}
+	}
+	return names
+}
+
 // presumedFixed reports whether a container is the one that a fix was about, where no earlier template shows that: it is the one that was
 // OOMKilled, or the only one.
 func (v *Verdict) presumedFixed(p *Pod, k *Container) bool {

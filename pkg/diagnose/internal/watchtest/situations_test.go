@@ -172,6 +172,19 @@ func TestPodPeakIsNoContainerPeak(t *testing.T) {
 	}
 }
 
+func TestRaisedLimitWithoutPeakIsNamed(t *testing.T) {
+	for file, c := range map[string]struct {
+		name     string
+		measured bool
+	}{"init-container-not-sampled": {"seed", false}, "finished-init-container": {"site", true}} {
+		a := recorded(t, file, workload.Deployment, c.name).Answer
+		named := slices.ContainsFunc(a.Figures, func(f report.Figure) bool { return f.Name == "sizing" })
+		if a.State != report.StateFixed || named == c.measured || (a.Fix != nil) != c.measured {
+			t.Errorf("%s: %s, figures %+v, fix %+v", file, a.State, a.Figures, a.Fix)
+		}
+	}
+}
+
 func TestInterruptedAfterAFullWatch(t *testing.T) {
 	if r := recorded(t, "interrupted", workload.Deployment, "catalog"); r.Answer.Reason != "Interrupted" || r.Verification.RemainingSeconds != 0 {
 		t.Errorf("%s, %d s remain", r.Answer.Reason, r.Verification.RemainingSeconds)
