@@ -181,6 +181,14 @@ func TestRecordedWatchCoversEarlierRuns(t *testing.T) {
 	}
 }
 
+// Node.js has a heap of 304Mi under a limit of 64Mi, in which no heap fits. The higher limit holds that heap, so the flag stays.
+func TestRecordedHeapThatFitsTheRaiseStays(t *testing.T) {
+	fix := recordedProgram(t, "render.lowered").Answer.Fix
+	if fix == nil || len(fix.Settings) > 0 || len(fix.Edits) != 1 || !strings.Contains(string(fix.Edits[0].Patch), `"limits":{"memory":"512Mi"}`) {
+		t.Errorf("%+v, want only a limit of 512Mi", fix)
+	}
+}
+
 func TestScanLeavesOutDebugPods(t *testing.T) {
 	r, err := Scan(openProgram(t, "backup.healthy"), Scope{Pods: &workload.Selection{}}, Options{})
 	if err != nil || len(r.Scan.Rows) > 0 {

@@ -71,6 +71,10 @@ func heapTooLarge(u full) (cause, bool) {
 		if fits = u.HeapFor(limit); fits == 0 {
 			return cause{}, false
 		}
+		if fixedHeap := oversized && !heap.FollowsLimit(); fixedHeap && heap.Bytes <= fits {
+			why.shortFix, why.remedies = "raise the memory limit", u.raise(*choice.Need)
+			return why, true
+		}
 	}
 	why.arithmetic = fmt.Sprintf("limit %s − %s for %s = heap %s", memsize.Text(limit), memsize.Text(limit-fits), u.Runtime.OffHeap, memsize.Text(fits))
 	choice.Edit = memsize.SetHeap(u.Profile, heap, fits)
