@@ -18,7 +18,7 @@ import (
 // observeRevisions finds the latest revision, and the one that it replaced: the newest whose pods were Ready or failed, or else its
 // predecessor. A revision that was superseded before it ran is no baseline.
 func (l *Log) observeRevisions(all []facts.Revision) {
-	l.Previous, l.changed = nil, time.Time{}
+	l.Previous, l.older, l.changed = nil, nil, time.Time{}
 	latest := slices.IndexFunc(all, func(r facts.Revision) bool { return len(facts.Differences(r.Spec, &l.Workload.Template.Spec)) == 0 })
 	if latest >= 0 {
 		l.changed = all[latest].Created
@@ -28,13 +28,13 @@ func (l *Log) observeRevisions(all []facts.Revision) {
 	for _, ran := range []func(*Pod) bool{(*Pod).served, (*Pod).hasFailed} {
 		for i, r := range all {
 			if slices.ContainsFunc(old, func(p *Pod) bool { return p.template() == r.Name && ran(p) }) && l.adjacent(all, i) {
-				l.Previous = &all[i]
+				l.Previous, l.older = &all[i], all[i+1:]
 				return
 			}
 		}
 	}
 	if len(all) > 0 {
-		l.Previous = &all[0]
+		l.Previous, l.older = &all[0], all[1:]
 	}
 }
 

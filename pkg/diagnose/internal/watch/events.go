@@ -3,6 +3,7 @@ package watch
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -28,7 +29,7 @@ func (l *Log) observeEvents(s *snapshot.Snapshot) {
 		}
 		if lasted, restarted := meanRun(e); restarted {
 			at := facts.LastSeen(*e).UTC()
-			l.rememberFailure(End{Container: container, Started: at.Add(-lasted), At: at, Earlier: true})
+			l.rememberFailure(pod.Name, End{Container: container, Started: at.Add(-lasted), At: at, Earlier: true})
 		}
 	}
 }
@@ -81,8 +82,19 @@ func meanRun(started *corev1.Event) (time.Duration, bool) {
 }
 
 // rememberFailure keeps the failure of a gone pod that took longest.
-func (l *Log) rememberFailure(e End) {
+func (l *Log) rememberFailure(pod string, e End) {
+	allSoFar := l.StoredFailure == nil || l.FailedBeforePrevious
+	l.FailedBeforePrevious = allSoFar && l.predatesPrevious(pod, e.At)
 	if l.StoredFailure == nil || e.Lasted() >= l.StoredFailure.Lasted() {
 		l.StoredFailure = &e
 	}
+}
+
+// predatesPrevious reports whether a pod that failed at a moment had an older revision than Previous. During a rollout it can fail after
+// Previous was created, but a Deployment's pods are named after their revision.
+func (l *Log) predatesPrevious(pod string, at time.Time) bool {
+	if len(l.older) == 0 {
+		return false
+	}
+	return at.Before(l.Previous.Created) || slices.ContainsFunc(l.older, func(r facts.Revision) bool { return strings.HasPrefix(pod, r.Name+"-") })
 }

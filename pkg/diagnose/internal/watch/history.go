@@ -49,7 +49,7 @@ func (l *Log) AddHistory(h *prometheus.History) {
 				}
 			}
 			for _, kill := range storedKills(h, name, container, until) {
-				l.rememberFailure(kill)
+				l.rememberFailure(name.Name, kill)
 			}
 		}
 	}

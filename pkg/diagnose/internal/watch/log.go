@@ -45,12 +45,16 @@ type Log struct {
 	Jobs           []Job     `json:"jobs,omitempty"`
 	// StoredFailure is the slowest failure that history or events record of pods that are gone.
 	StoredFailure *End `json:"storedFailure,omitempty"`
+	// FailedBeforePrevious: every such failure belongs to a revision that is older than Previous.
+	FailedBeforePrevious bool `json:"failedBeforePrevious,omitempty"`
 
 	// The rest follows from the latest snapshot.
 	Ref      workload.Ref    `json:"-"`
 	Rollout  facts.Rollout   `json:"-"`
 	Workload *facts.Workload `json:"-"` // nil for a pod
 	Previous *facts.Revision `json:"-"`
+	// older are the revisions before Previous.
+	older []facts.Revision
 	// changed is when the latest revision was created, if that is known.
 	changed time.Time
 	// closed: the watch is over, so a further snapshot adds failures and peaks, but no time.
@@ -203,11 +207,11 @@ func (l *Log) Observe(s *snapshot.Snapshot, o *facts.Workload, pods []corev1.Pod
 		l.beginRollout()
 	}
 	l.observeProgress(pods)
-	if first {
-		l.observeEvents(s)
-	}
 	if o != nil {
 		l.observeRevisions(o.Revisions(s))
+	}
+	if first {
+		l.observeEvents(s)
 	}
 	if l.Rollout.Done && l.RolledOut.IsZero() {
 		l.RolledOut = l.Now

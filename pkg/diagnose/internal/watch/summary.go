@@ -128,13 +128,15 @@ func (v *Verdict) Demands() []Demand {
 	return out
 }
 
-// raisedWithoutPeak are the containers whose memory limit the fix raised, and that have no [Demand].
+// raisedWithoutPeak are the containers whose memory limit the fix raised, and that have no [Demand]. A new Job has no earlier template
+// that would show a raise.
 func (v *Verdict) raisedWithoutPeak() []string {
 	var names []string
 	demands := v.Demands()
 	for _, sum := range v.Containers() {
 		memory, _ := v.limitsOf(&Container{Name: sum.Name, MemoryLimit: sum.LimitBytes})
-		if memory.raised() && !slices.ContainsFunc(demands, func(d Demand) bool { return d.Container == sum.Name }) {
+		inNewJob := v.Reason == Completed && !v.changeKnown && sum.LimitBytes > 0
+		if (memory.raised() || inNewJob) && !slices.ContainsFunc(demands, func(d Demand) bool { return d.Container == sum.Name }) {
 			names = append(names, sum.Name)
 		}
 	}

@@ -55,7 +55,7 @@ func (v *Verdict) oldPodsFailAlike() bool {
 		return false
 	}
 	// Events have no exit code, so a restart of a pod that is gone counts by its time alone.
-	if gone := v.log.StoredFailure; gone != nil && gone.Container == v.end.Container && !v.muchSoonerThan(gone.Lasted()) {
+	if gone := v.log.uncuredFailure(); gone != nil && gone.Container == v.end.Container && !v.muchSoonerThan(gone.Lasted()) {
 		return true
 	}
 	alike := func(e End) bool {
@@ -68,6 +68,17 @@ func (v *Verdict) oldPodsFailAlike() bool {
 		return !e.At.Before(v.log.Started) || !v.muchSoonerThan(e.Lasted())
 	}
 	return slices.ContainsFunc(v.before.old, func(p *Pod) bool { return slices.ContainsFunc(p.Ends, alike) })
+}
+
+// uncuredFailure is the failure of gone pods, unless the previous revision came after it and then lasted longer without one.
+func (l *Log) uncuredFailure() *End {
+	if l.StoredFailure == nil || l.Previous == nil {
+		return l.StoredFailure
+	}
+	if outlasted := l.changed.Sub(l.Previous.Created) > l.StoredFailure.Lasted(); l.FailedBeforePrevious && outlasted {
+		return nil
+	}
+	return l.StoredFailure
 }
 
 func (v *Verdict) muchSoonerThan(lasted time.Duration) bool { return lasted > 2*v.end.Lasted()+startup }

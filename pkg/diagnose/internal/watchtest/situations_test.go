@@ -63,6 +63,14 @@ func TestSituations(t *testing.T) {
 			r.log = func(time.Duration) string { return stamp(at) + " " + line + "\n" }
 		}
 	}
+	loweredAfterFix := func(failsAfter time.Duration) func(*run, *template, *template) {
+		return func(r *run, old, fixed *template) {
+			old.failsAfter = failsAfter
+			lowered := *fixed
+			lowered.applied, lowered.limit, lowered.failsAfter = 8*m, 300, failsAfter
+			r.templates = append(r.templates, lowered)
+		}
+	}
 	const refused = "1767: Client meter disconnected due to out of memory."
 	for name, s := range map[string]situation{
 		"a slow, healthy rollout": {kind: deploy, edit: slow, want: "fixed NoFailure", title: "No failure in 3 min"},
@@ -81,6 +89,10 @@ func TestSituations(t *testing.T) {
 		"a lower limit changes nothing about an older OOM kill": {kind: deploy, from: 5 * m, want: "failing OOMKilled", edit: func(_ *run, old, latest *template) {
 			old.limit, old.failsAfter, latest.failsAfter = 520, 90*time.Second, 90*time.Second
 		}},
+		"a limit is lowered after a fix":                           {kind: deploy, edit: loweredAfterFix(tick), from: 8 * m, want: "worse OOMKilled", command: "--limits=memory=512Mi"},
+		"it is verified when the pods with the fix are gone":       {kind: deploy, edit: loweredAfterFix(tick), from: 12 * m, want: "worse OOMKilled", command: "--limits=memory=512Mi"},
+		"the limit of a StatefulSet is lowered after a fix":        {kind: sts, edit: loweredAfterFix(tick), from: 9 * m, want: "worse OOMKilled", command: "--limits=memory=512Mi"},
+		"the fix did not last long enough to show that it was one": {kind: deploy, edit: loweredAfterFix(12 * m), from: 9 * m, want: "failing OOMKilled"},
 		"an outage after a harmless change": {kind: deploy, want: "failing Restarted", edit: func(r *run, old, latest *template) {
 			old.limit, latest.image, r.outage = 1024, "app:2", 2*m
 		}},
