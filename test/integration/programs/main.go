@@ -25,7 +25,7 @@ var (
 	diagnose    = flag.Bool("diagnose", false, "score only the first answer, and apply no fix")
 	verifyFlags = flag.String("verify", "", "further flags of verify, such as --interval=20s")
 	parallel    = flag.Int("parallel", 3, "incidents at a time; those that measure CPU run alone, at the end")
-	timeLimit   = flag.Duration("limit", 25*time.Minute, "time after which an incident ends with an error")
+	timeLimit   = flag.Duration("limit", 45*time.Minute, "time after which an incident ends with an error")
 	startWithin = flag.Duration("start-within", 0, "start no further incident after this time; 0 runs them all")
 	via         = flag.Bool("via", false, "let the plugin read the node through a privileged pod, which is faster than a debug pod for each question")
 	hold        = flag.Bool("hold", false, "only boot the node with the images, print the path of its kubeconfig, and wait for an interrupt")

@@ -131,9 +131,9 @@ func (t *trial) cgroupFiles(ctx context.Context, names string) ([]byte, error) {
 	return t.lab.onNode(ctx, nil, "cd /sys/fs/cgroup/kubepods/burstable/*/"+id+" 2> /dev/null || cd /sys/fs/cgroup/kubepods/*/"+id+" && cat "+names)
 }
 
-// reachedLimit reports whether the running container has been at its memory limit.
+// reachedLimit reports whether the running container has been at its memory limit, or at that of its pod, which the sandbox counts against.
 func (t *trial) reachedLimit(ctx context.Context) (bool, error) {
-	events, err := t.cgroupFiles(ctx, "memory.events")
+	events, err := t.cgroupFiles(ctx, "../memory.events")
 	return err == nil && !strings.Contains(string(events), "\nmax 0\n"), err
 }
 

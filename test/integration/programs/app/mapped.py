@@ -15,6 +15,6 @@ while True:
     for _ in range(5):
         db.execute(f"""
             with recursive picks(row) as (select 1 union all select 1 + abs(random()) % {ROWS} from picks limit 300)
-            select sum(id) from picks join items on items.rowid = row""").fetchone()
+            select max(substr(pad, -1)) from picks join items on items.rowid = row""").fetchone()  # an id is only one page of its row
         time.sleep(2)
     print("misses", (resource.getrusage(resource.RUSAGE_SELF).ru_majflt - faults) // 15, flush=True)
