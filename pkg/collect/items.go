@@ -14,7 +14,7 @@ import (
 )
 
 // An item is an object of a list. Of an object that several answers hold the
-// one of the highest rank counts, of equal ones the first.
+// one of the highest rank counts, of equal ones the first, but the last of an event.
 type item struct {
 	object json.RawMessage
 	rank   rank
@@ -126,7 +126,10 @@ func (c *collector) put(resource, key string, it item) {
 	if c.lists[resource] == nil {
 		c.lists[resource] = map[string]item{}
 	}
-	if known, ok := c.lists[resource][key]; !ok || known.rank < it.rank {
+	known, ok := c.lists[resource][key]
+	// A repeated event keeps its name, and only the later reading has its new count and time.
+	repeated := resource == "events" && known.rank == it.rank
+	if !ok || known.rank < it.rank || repeated {
 		c.lists[resource][key] = it
 	}
 }

@@ -47,3 +47,30 @@ func TestPodIsReadAgainAfterItsNode(t *testing.T) {
 		})
 	}
 }
+
+func TestRepeatedEventIsReadAgainWithItsPod(t *testing.T) {
+	s := newServer(t)
+	var nodeRead atomic.Bool
+	s.answer = func(w http.ResponseWriter, r *http.Request) bool {
+		count := 1
+		if nodeRead.Load() {
+			count = 2
+		}
+		switch {
+		case strings.Contains(r.URL.Path, "/proxy/"):
+			nodeRead.Store(true)
+			return false
+		case r.URL.Path == "/api/v1/namespaces/shop/events":
+			fmt.Fprintf(w, `{"items":[{"metadata":{"name":"web-0.1","namespace":"shop"},"involvedObject":{"kind":"Pod","namespace":"shop","name":"web-0"},"reason":"Killing","count":%d}]}`, count)
+		case strings.HasSuffix(r.URL.Path, "/pods/web-0"):
+			fmt.Fprintf(w, `{"metadata":{"name":"web-0","namespace":"shop","uid":"uid-web-0"},"spec":{"nodeName":"n1"},"status":{"containerStatuses":[{"name":"app","restartCount":%d}]}}`, count)
+		default:
+			return false
+		}
+		return true
+	}
+	events := s.collect(t, Request{Pods: web.Pods, Access: AccessExec}).EventsFor("Killing")
+	if len(events) != 1 || events[0].Count != 2 {
+		t.Errorf("%+v, want one event with a count of 2", events)
+	}
+}
