@@ -189,6 +189,13 @@ func TestRecordedHeapThatFitsTheRaiseStays(t *testing.T) {
 	}
 }
 
+// Mosquitto exits with code 0 whenever its liveness probe stops it. The events have only the first stop.
+func TestRecordedCleanExitAfterAProbeStopIsNotProven(t *testing.T) {
+	if a := recordedProgram(t, "broker.1").Answer; a.Code != report.ProgramEnded || a.Confidence != report.Possible {
+		t.Errorf("%s is %s", a.Code, a.Confidence)
+	}
+}
+
 func TestScanLeavesOutDebugPods(t *testing.T) {
 	r, err := Scan(openProgram(t, "backup.healthy"), Scope{Pods: &workload.Selection{}}, Options{})
 	if err != nil || len(r.Scan.Rows) > 0 {

@@ -42,7 +42,8 @@ func programEnded(c *facts.Pod) []report.Finding {
 		if _, exhausted := exitResourceError(c, k); exhausted {
 			continue // program-lacked-memory
 		}
-		if p, failed := exits.ProbeFailed(c, k, end); failed && p.InRun {
+		probe, probeFailed := exits.ProbeFailed(c, k, end)
+		if probeFailed && probe.InRun {
 			continue // restarted-by-probe
 		}
 		again := "It will not be restarted."
@@ -73,6 +74,10 @@ func programEnded(c *facts.Pod) []report.Finding {
 		f.Figures = append(f.Figures, exits.Figures(c, k, "exited", "")...)
 		if exitsCleanly {
 			f.Headline, advice = "the main process exits successfully (exit code 0) and is restarted", "Use a long-running command, or run the workload as a Job. If the process should keep running, check the log for why it exits."
+		}
+		if exitsCleanly && probeFailed { // 0 is also the usual answer to SIGTERM, and repeated events are not all recorded
+			f.Cap(report.Possible)
+			advice = fmt.Sprintf("Its %s failed in an earlier run. Check the log for a shutdown on SIGTERM, which means that it failed again.", probe.Name())
 		}
 		advice = exitAdvice(c, &f, k, end, advice)
 		f.Remedies = []report.Remedy{fix.LastLog(c, k.Name, advice)}
