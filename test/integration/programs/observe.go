@@ -137,16 +137,19 @@ func (t *trial) reachedLimit(ctx context.Context) (bool, error) {
 	return err == nil && !strings.Contains(string(events), "\nmax 0\n"), err
 }
 
-// waiting reads from the node how long the running container has been throttled or stalled on memory, as a share of its CPU time.
-func (t *trial) waiting(ctx context.Context) (float64, error) {
+// waits are the times for which a container was throttled and stalled on memory, as shares of its CPU time.
+type waits struct{ throttled, stalled float64 }
+
+// waiting reads those of the running container from the node.
+func (t *trial) waiting(ctx context.Context) (waits, error) {
 	out, err := t.cgroupFiles(ctx, "cpu.stat memory.pressure")
 	if err != nil {
-		return 0, err
+		return waits{}, err
 	}
-	return waitingShare(string(out))
+	return parseWaits(string(out))
 }
 
-func waitingShare(files string) (float64, error) {
+func parseWaits(files string) (waits, error) {
 	micros := map[string]float64{}
 	for l := range strings.Lines(files) {
 		fields := strings.Fields(l)
@@ -155,7 +158,7 @@ func waitingShare(files string) (float64, error) {
 		}
 	}
 	if micros["usage_usec"] == 0 {
-		return 0, fmt.Errorf("no CPU time in %q", files)
+		return waits{}, fmt.Errorf("no CPU time in %q", files)
 	}
-	return (micros["throttled_usec"] + micros["some"]) / micros["usage_usec"], nil
+	return waits{micros["throttled_usec"] / micros["usage_usec"], micros["some"] / micros["usage_usec"]}, nil
 }

@@ -78,8 +78,13 @@ func harmed(before, after observation) bool {
 	return after.exit != before.exit && (after.exit != "OOMKilled" || after.limit <= before.limit)
 }
 
-func slowed(waitingBefore, waitingAfter float64) bool {
-	return waitingAfter > waitingBefore+mostAddedWaiting
+// slowed counts throttling only if the CPU limit changed. Under the same limit, it varies severalfold with the node's load.
+func slowed(before, after waits, newCPULimit bool) bool {
+	added := after.stalled - before.stalled
+	if newCPULimit {
+		added += after.throttled - before.throttled
+	}
+	return added > mostAddedWaiting
 }
 
 // String is one line that has everything that the score counts.

@@ -70,11 +70,17 @@ func TestHarm(t *testing.T) {
 }
 
 func TestSlowed(t *testing.T) {
-	share, err := waitingShare("usage_usec 1000\nthrottled_usec 100\nsome avg10=0.00 total=150\nfull avg10=0.00 total=90\n")
-	if err != nil || share != 0.25 || !slowed(0.1, share) || slowed(0.2, share) {
-		t.Errorf("share %v, %v", share, err)
+	after, err := parseWaits("usage_usec 1000\nthrottled_usec 100\nsome avg10=0.00 total=150\nfull avg10=0.00 total=90\n")
+	if err != nil || after != (waits{throttled: 0.1, stalled: 0.15}) {
+		t.Fatalf("%+v, %v", after, err)
 	}
-	if _, err := waitingShare(""); err == nil {
+	if !slowed(waits{}, after, false) {
+		t.Error("new memory stalls do not count")
+	}
+	if before := (waits{stalled: 0.1}); slowed(before, after, false) || !slowed(before, after, true) {
+		t.Error("throttling must count only under a new CPU limit")
+	}
+	if _, err := parseWaits(""); err == nil {
 		t.Error("files that were not read count as no waiting")
 	}
 }

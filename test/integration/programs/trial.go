@@ -106,6 +106,7 @@ func (t *trial) checkHealthy(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	cpuLimit := *appOf(&t.pod.Spec).Resources.Limits.Cpu()
 	for _, f := range advice {
 		if _, err := t.apply(ctx, f); err != nil {
 			return err
@@ -120,8 +121,8 @@ func (t *trial) checkHealthy(ctx context.Context) error {
 		return nil
 	}
 	after, err := t.waiting(ctx)
-	t.notef("with the advised %s it waits %.0f%% of its CPU time, before %.0f%%", t.size(), 100*after, 100*before)
-	if slowed(before, after) {
+	t.notef("with the advised %s it waits %+.2v of its CPU time, before %+.2v", t.size(), after, before)
+	if slowed(before, after, !cpuLimit.Equal(*appOf(&t.pod.Spec).Resources.Limits.Cpu())) {
 		t.harmf("the sizing advice slows it")
 	}
 	return err
