@@ -35,8 +35,6 @@ func TestRecordedPrograms(t *testing.T) {
 		Advice   bool
 		// Second: the fix that cured now follows a setting, which that run did not try.
 		Second bool
-		// Unrun: the fix has changed to the cure that the incident's truth names, and no run has tried it yet.
-		Unrun bool
 	}
 	data, err := os.ReadFile(filepath.Join("testdata", "programs", "cured.json"))
 	if err == nil {
