@@ -1,6 +1,7 @@
 package render
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/charmbracelet/lipgloss"
@@ -38,12 +39,23 @@ func (p *page) further(r report.Report, causes int) (notes []string, left int) {
 func (p *page) furtherFinding(f report.Finding, r report.Report) {
 	p.blank()
 	p.headline(alsoTitle+f.Heading(), p.shortSubject(f, r), headlineOf(f), f.Severity)
-	if len(f.Remedies) > 0 && !f.Consequence && !f.Remedies[0].NoChange { // the root cause owns the fix
+	if hasOwnFix(f, r) {
 		p.labelled(2, "Fix", labelCells, p.palette.plain, f.Remedies[0].Summary)
 		p.changes(2, labelCells, f.Remedies[0].Changes)
 		p.labelled(2, "Warning", labelCells, p.palette.doubtful, essentialWarning(f.Remedies[0]))
 	}
 	p.list("Note", otherContainers(f.Alike, p.style))
+}
+
+// hasOwnFix is false for a consequence, whose root cause owns the fix, and for changes that the answer has shown.
+func hasOwnFix(f report.Finding, r report.Report) bool {
+	if len(f.Remedies) == 0 || f.Consequence || f.Remedies[0].NoChange {
+		return false
+	}
+	changes, shown := f.Remedies[0].Changes, r.Answer.Fix
+	sameSubject := f.Subject == r.Findings[r.LeadIndex()].Subject
+	repeats := shown != nil && len(changes) > 0 && slices.Equal(changes, shown.Changes)
+	return !sameSubject || !repeats
 }
 
 // alsoAffected are the notes that name the other containers and pods with the same answer.
