@@ -22,7 +22,9 @@ func (r *Removal) tryForNode(about report.Subject, v *report.NodeVerdict, findin
 		return
 	}
 	if !frees(findings[i]) && v.Verdict == report.FateBlocked && !isNeed(findings[i]) {
-		r.liftAll(about, findings, i)
+		if all, parts := r.liftAll(about, findings, i); parts != nil {
+			putFirst(&findings[i], all)
+		}
 	}
 	switch stays := v.Verdict == report.FateBlocked || v.Verdict == report.FateNeeded; {
 	case !scaledown.Consolidates(findings): // drift or a drain removes it, whatever that saves
@@ -153,22 +155,30 @@ func (r *Removal) removes(node string) bool { return r.Settlement().Removed(node
 // maxRounds bounds how often a fix uncovers another blocker, such as the PodDisruptionBudget that is left of two.
 const maxRounds = 3
 
-// liftAll puts a remedy first in findings[lead] that lifts every blocker of the node, if that frees the node.
-func (r *Removal) liftAll(about report.Subject, findings []check.Finding, lead int) {
-	remedy, ok := r.joined(about, findings, lead, false)
-	if !ok && scaledown.AddsReplica(remedy.Steps) {
-		remedy, ok = r.joined(about, findings, lead, true) // another replica can take the capacity that the node's pods need
+// unblock returns the fixes that free a blocked node together, or nil.
+func (r *Removal) unblock(node string) []check.Remedy {
+	found := r.ofNode(node)
+	lead := slices.IndexFunc(found, func(f check.Finding) bool { return scaledown.Blocks(f) && !isNeed(f) })
+	if lead < 0 {
+		return nil
 	}
-	if ok {
-		putFirst(&findings[lead], remedy)
-	}
+	_, parts := r.liftAll(report.Subject{Kind: "Node", Name: node}, found, lead)
+	return parts
 }
 
-// joined takes the first fix of each blocker. ok is false unless they free the node.
-func (r *Removal) joined(about report.Subject, found []check.Finding, lead int, noScaling bool) (all check.Remedy, ok bool) {
+// liftAll returns a remedy that lifts every blocker of the node. Its parts are nil unless it frees the node.
+func (r *Removal) liftAll(about report.Subject, findings []check.Finding, lead int) (all check.Remedy, parts []check.Remedy) {
+	all, parts = r.joined(about, findings, lead, false)
+	if parts == nil && scaledown.AddsReplica(all.Steps) {
+		return r.joined(about, findings, lead, true) // another replica can take the capacity that the node's pods need
+	}
+	return all, parts
+}
+
+// joined takes the first fix of each blocker. parts is nil unless they free the node.
+func (r *Removal) joined(about report.Subject, found []check.Finding, lead int, noScaling bool) (all check.Remedy, parts []check.Remedy) {
 	blocker := found[lead]
 	var names []string
-	var parts []check.Remedy
 	for round, in := 0, r; round < maxRounds; round++ {
 		before := len(parts)
 		for _, f := range found {
@@ -180,7 +190,7 @@ func (r *Removal) joined(about report.Subject, found []check.Finding, lead int, 
 				return scaledown.Simulable(f, fix) && !check.Failed(fix) && !excluded
 			})
 			if i < 0 || !f.Code.Has(report.Simulated|report.Budgeted) {
-				return all, false
+				return all, nil
 			}
 			if fix := f.Remedies[i]; !slices.ContainsFunc(parts, func(part check.Remedy) bool { return part.Steps.Equal(fix.Steps) }) {
 				parts, all.Steps, all.Cautions = append(parts, fix), all.Steps.Then(fix.Steps), all.Cautions.And(fix.Cautions)
@@ -188,7 +198,7 @@ func (r *Removal) joined(about report.Subject, found []check.Finding, lead int, 
 			}
 		}
 		if len(parts) == before {
-			return all, false
+			return all, nil
 		}
 		for _, cause := range in.blockers(about.Name, found) {
 			if !slices.Contains(names, cause.Name) {
@@ -201,10 +211,13 @@ func (r *Removal) joined(about report.Subject, found []check.Finding, lead int, 
 		in, _ = r.variant(all.Steps.Edits()) // it has just been made
 		found = in.ofNode(about.Name)
 	}
+	if len(all.Check.Frees) == 0 {
+		return all, nil
+	}
 	all.Summary = parts[0].Summary
 	if len(parts) > 1 {
 		all.Summary = fmt.Sprintf("Remove all blockers together: %s.", strings.Join(names, "; "))
 		all.Check.Reason = scaledown.ReasonAllBlockers
 	}
-	return all, len(all.Check.Frees) > 0
+	return all, parts
 }

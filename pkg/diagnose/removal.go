@@ -42,11 +42,11 @@ func removalOf(c *scaledown.Cluster) *Removal {
 }
 
 // rulesOf applies the rules to the nodes of the cluster, or of a variant that a plan has made.
-func (r *Removal) rulesOf(c *scaledown.Cluster) func(node string) []check.Finding {
+func (r *Removal) rulesOf(c *scaledown.Cluster) plan.NodeRules {
 	if c != r.Cluster {
 		r = removalOf(c)
 	}
-	return r.ofNode
+	return plan.NodeRules{Findings: r.ofNode, Unblock: r.unblock}
 }
 
 // removal is what was read or is now, with a question's own log of gaps.

@@ -53,19 +53,19 @@ var signs = []sign{
 	{tool: ArgoCD, writers: []string{"argocd-controller", "argocd-application-controller"}, title: "Argo CD Application NAME", nameIn: []string{instance},
 		source: "argoproj/argo-cd, common/common.go"},
 	{tool: configSync, keys: []string{"configmanagement.gke.io/managed=enabled", managedBy + "=configmanagement.gke.io"}, title: "the RootSync or RepoSync of Config Sync",
-		source: "GoogleContainerTools/kpt-config-sync, pkg/metadata/labels.go"},
+		source: "GoogleContainerTools/kpt-config-sync, pkg/metadata/labels.go and annotations.go"},
 	{tool: fleet, keys: []string{"objectset.rio.cattle.io/hash"}, writers: []string{"fleetagent"}, also: markers.hasRelease, title: "the Fleet bundle of release NAME", nameIn: releaseNames,
-		source: "rancher/fleet, internal/helmdeployer/postrender.go"},
+		source: "rancher/fleet, internal/cmd/agent/deployer/desiredset/desiredset_apply.go and package/Dockerfile.agent"},
 	{tool: "Terraform", writers: terraformWriters, also: markers.hasChart, title: "Helm release NAME in Terraform", nameIn: releaseNames, chart: true,
-		source: "helm/helm#9859: Helm's library takes the name of the program that embeds it"},
+		source: "helm/helm#9870: Helm's library takes the name of the program that embeds it"},
 	{tool: "Terraform", writers: terraformWriters,
-		source: "hashicorp/terraform-provider-kubernetes#1333, gavinbunney/terraform-provider-kubectl#139"},
+		source: "hashicorp/terraform-provider-kubernetes-alpha#96; gavinbunney/terraform-provider-kubectl, kubernetes/provider.go"},
 	{tool: "Pulumi", writers: pulumiWriters, also: markers.hasChart, title: "Helm release NAME in Pulumi", nameIn: releaseNames, chart: true,
-		source: "pulumi/pulumi-kubernetes#2218"},
+		source: "inferred from pulumi/pulumi-kubernetes#2257 and helm/helm#9870"},
 	{tool: "Pulumi", keys: []string{managedBy + "=pulumi"}, writers: pulumiWriters,
-		source: "pulumi/pulumi-kubernetes#2271"},
+		source: "pulumi/pulumi-kubernetes#2271, provider/pkg/metadata/labels.go"},
 	{tool: OLM, keys: []string{"olm.operatorNamespace", "olm.owner"},
-		source: "operator-framework/operator-lifecycle-manager, pkg/lib/ownerutil/util.go"},
+		source: "operator-framework/operator-lifecycle-manager, pkg/lib/ownerutil/util.go; operator-framework/api, pkg/operators/v1/operatorgroup_types.go"},
 	{tool: Rendered, keys: chartKeys, also: markers.lacksRelease, title: "the rendered chart NAME", nameIn: releaseNames, chart: true,
 		source: "helm/helm, pkg/action/validate.go: a release annotates each of its objects"},
 	{tool: Helm, keys: chartKeys, writers: []string{"helm"}, also: markers.notGenerated, title: "Helm release NAME", nameIn: releaseNames, chart: true,
@@ -83,7 +83,7 @@ var signs = []sign{
 		source: "prometheus-operator/prometheus-operator, pkg/prometheus/common.go"},
 	{tool: "the operator of Elastic", keys: []string{"common.k8s.elastic.co/type"}, operator: true,
 		source: "elastic/cloud-on-k8s, pkg/controller/common/labels.go"},
-	{tool: "the operator of RabbitMQ", keys: []string{"app.kubernetes.io/part-of=rabbitmq"}, operator: true,
+	{tool: "the operator of RabbitMQ", keys: []string{"app.kubernetes.io/part-of=rabbitmq"}, also: markers.notRabbitMQOperator, operator: true,
 		source: "rabbitmq/cluster-operator, internal/metadata/label.go"},
 	{tool: "the Postgres operator of Crunchy Data", keys: []string{"postgres-operator.crunchydata.com/cluster"}, operator: true,
 		source: "CrunchyData/postgres-operator, internal/naming/labels.go"},
@@ -140,6 +140,11 @@ func (all markers) notGenerated() bool {
 		return true
 	}
 	return metav1.GetControllerOfNoCopy(all.object) == nil && (all.hasRelease() || all.writtenBy("helm"))
+}
+
+// notRabbitMQOperator excludes the operator's own Deployment, which has the same part-of label as its clusters.
+func (all markers) notRabbitMQOperator() bool {
+	return !all.has("app.kubernetes.io/component=rabbitmq-operator")
 }
 
 // ofOldPrometheusOperator recognizes a pod by the name of its StatefulSet, from before the operator set a label of its own.

@@ -33,3 +33,12 @@ func TestMarkersCountOnWorkloadAndPod(t *testing.T) {
 		}
 	}
 }
+
+func TestRabbitMQOperatorDoesNotManageItself(t *testing.T) {
+	for component, managed := range map[string]bool{"rabbitmq": true, "rabbitmq-operator": false} {
+		meta := &metav1.ObjectMeta{Labels: map[string]string{"app.kubernetes.io/part-of": "rabbitmq", "app.kubernetes.io/component": component}}
+		if m := facts.ManagerOf(meta, &corev1.Pod{}); m.Operator != managed {
+			t.Errorf("%s: got %+v, want an operator: %t", component, m, managed)
+		}
+	}
+}

@@ -27,6 +27,7 @@ const (
 // CheckReplicas makes a remedy that scales a workload hold against its HorizontalPodAutoscaler: it moves the HPA's bounds
 // instead, or fails. Other remedies are returned as they are.
 func CheckReplicas(s *snapshot.Snapshot, r check.Remedy) check.Remedy {
+	noted := false
 	for i, step := range r.Steps {
 		if s == nil || len(step.Edits) != 1 {
 			continue
@@ -38,8 +39,9 @@ func CheckReplicas(s *snapshot.Snapshot, r check.Remedy) check.Remedy {
 		}
 		hpa := facts.HPAOf(s, target)
 		if hpa == nil {
-			if _, err := s.HorizontalPodAutoscalers(); replicas > 0 && (err != nil || s.Partial("cluster/"+facts.HPAResource+".json") != nil) {
-				r = noteHPAsUnread(r)
+			_, err := s.HorizontalPodAutoscalers()
+			if unread := err != nil || s.Partial("cluster/"+facts.HPAResource+".json") != nil; unread && replicas > 0 && !noted {
+				r, noted = noteHPAsUnread(r), true
 			}
 			continue
 		}

@@ -16,9 +16,16 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Rules returns the function that gives the findings of explain for a node of a cluster. A plan tries every fix in them, so a rule
-// registers its fix nowhere else.
-type Rules func(*scaledown.Cluster) func(node string) []check.Finding
+// Rules gives the answers of explain for a cluster. A plan tries every fix in them, so a rule registers its fix nowhere else.
+type Rules func(*scaledown.Cluster) NodeRules
+
+// NodeRules answer for one node at a time.
+type NodeRules struct {
+	Findings func(node string) []check.Finding
+	// Unblock returns the fixes that free a blocked node together, or nil. It also finds the blockers that others hide, which takes
+	// a simulation for each round.
+	Unblock func(node string) []check.Remedy
+}
 
 // maxExplained is how many nodes of a large cluster are explained, each with another cause.
 const maxExplained = 12
@@ -33,8 +40,9 @@ func (s *search) explained(from *outcome, own []*move) (*move, *outcome) {
 	}))
 }
 
-// smallSteps are the fixes of explain that save less than the minimum for a step, for a plan that has no other. A whole node can be below
-// that minimum beside expensive ones. In a large cluster, such a saving cannot be told from a shift in the packing.
+// smallSteps are for a plan that has no other: the fixes of explain that save less than the minimum for a step, or that lift hidden
+// blockers. A whole node can be below that minimum beside expensive ones. In a large cluster, such a saving cannot be told from a
+// shift in the packing.
 func (s *search) smallSteps(useless []*proposal) (steps []step, stillUseless []*proposal) {
 	if s.large || s.exhausted() {
 		return nil, useless
@@ -43,6 +51,9 @@ func (s *search) smallSteps(useless []*proposal) (steps []step, stillUseless []*
 	s.minStepSaving = s.anySaving()
 	for at := s.start; len(steps) < maxSteps; {
 		m, after := s.explained(at, nil)
+		if m == nil {
+			m, after = s.best(at, slices.DeleteFunc(s.unblockingMoves(at, notWaiting), (*move).needsOwner))
+		}
 		if m == nil {
 			break
 		}
@@ -65,13 +76,17 @@ func (s *search) explainedMoves(from *outcome) (moves, ownersOnly []*move) {
 		from.explained = s.explain(from)
 	}
 	for _, m := range from.explained.moves {
-		if slices.ContainsFunc(m.fixes, func(f *proposal) bool { return f.ownersOnly }) {
+		if m.needsOwner() {
 			ownersOnly = append(ownersOnly, m)
 		} else {
 			moves = append(moves, m)
 		}
 	}
 	return moves, ownersOnly
+}
+
+func (m *move) needsOwner() bool {
+	return slices.ContainsFunc(m.fixes, func(f *proposal) bool { return f.ownersOnly })
 }
 
 // explanation holds the moves of the nodes that were explained, and counts the causes that were not.
@@ -83,31 +98,62 @@ type explanation struct {
 }
 
 func (s *search) explain(from *outcome) *explanation {
+	out := &explanation{}
+	out.moves, out.skipped = s.askRules(from, notWaiting, func(m *mover, rules NodeRules, n *disruption.Node) {
+		found := rules.Findings(n.Name())
+		m.addExplained(n, found)
+		if i := slices.IndexFunc(found, scaledown.StopsScaleDown); i >= 0 {
+			out.stopped = &found[i]
+		}
+	})
+	return out
+}
+
+// unblockingMoves are the fixes with which explain frees each blocked node.
+func (s *search) unblockingMoves(from *outcome, which nodeSelection) []*move {
+	moves, _ := s.askRules(from, which, func(m *mover, rules NodeRules, n *disruption.Node) {
+		var fixes []*proposal
+		for _, r := range rules.Unblock(n.Name()) {
+			fixes = append(fixes, m.proposalOf(r))
+		}
+		if len(fixes) > 0 {
+			m.add(fixes, n)
+		}
+	})
+	return moves
+}
+
+// nodeSelection selects nodes by whether they wait for a date. Those that do get no step.
+type nodeSelection bool
+
+const (
+	notWaiting nodeSelection = false
+	waiting    nodeSelection = true
+)
+
+// askRules calls add for each explainable node, and returns the moves that it added.
+func (s *search) askRules(from *outcome, which nodeSelection, add func(*mover, NodeRules, *disruption.Node)) (moves []*move, skipped int) {
+	m := &mover{fixer: s.fixerOf(from), byKey: map[string]*move{}}
+	nodes, skipped := m.explainable(from, which)
+	if s.rules == nil || len(nodes) == 0 {
+		return nil, 0
+	}
 	c := s.facts
 	if from != s.start {
 		c = c.With(from.world.Overlay)
 	}
 	defer c.NoteIn(c.Gaps)
 	c.NoteIn(&gap.Log{}) // those of a node's explanation are not the plan's
-	m := &mover{fixer: s.fixerOf(from), byKey: map[string]*move{}}
-	nodes, skipped := m.explainable(from)
-	findings := s.rules(c)
-	out := &explanation{skipped: skipped}
+	rules := s.rules(c)
 	for _, n := range nodes {
-		found := findings(n.Name())
-		m.addExplained(n, found)
-		if i := slices.IndexFunc(found, scaledown.StopsScaleDown); i >= 0 {
-			out.stopped = &found[i]
-		}
+		add(m, rules, n)
 	}
 	m.sort()
-	out.moves = m.moves
-	return out
+	return m.moves, skipped
 }
 
-// explainable are the nodes that are left, in a large cluster one for each cause. A node that waits for a date is
-// left to the forecast for later.
-func (m *mover) explainable(from *outcome) (nodes []*disruption.Node, skipped int) {
+// explainable are the nodes that are left, in a large cluster one for each cause.
+func (m *mover) explainable(from *outcome, which nodeSelection) (nodes []*disruption.Node, skipped int) {
 	seen := map[string]bool{}
 	add := func(n *disruption.Node, pool string, causes []report.PlanKept) {
 		key := fmt.Sprint(pool, causes)
@@ -123,12 +169,14 @@ func (m *mover) explainable(from *outcome) (nodes []*disruption.Node, skipped in
 	}
 	for _, v := range from.Verdicts() {
 		name, _ := v.Node.NodePool()
-		if pool := from.world.Cluster.Pools[name]; pool != nil && !m.waitsForDate(v, pool) {
+		if pool := from.world.Cluster.Pools[name]; pool != nil && nodeSelection(m.waitsForDate(v, pool)) == which {
 			add(v.Node, name, m.causesOf(v))
 		}
 	}
-	for _, v := range from.GroupVerdicts() {
-		add(v.Node, v.Group.Name, groupCauses(v))
+	if which == notWaiting {
+		for _, v := range from.GroupVerdicts() {
+			add(v.Node, v.Group.Name, groupCauses(v))
+		}
 	}
 	return nodes, skipped
 }
@@ -181,58 +229,28 @@ func (m *mover) addExplained(n *disruption.Node, findings []check.Finding) {
 	}
 }
 
-// offered are the fixes of a finding that can be simulated. One that states no risk is taken to lift a protection, unless it
-// edits only NodePools.
+// offered are the fixes of a finding that can be simulated.
 func (m *mover) offered(f check.Finding) (fixes []*proposal) {
 	for _, r := range f.Remedies {
-		if !scaledown.Simulable(f, r) || check.Failed(r) {
-			continue
+		if scaledown.Simulable(f, r) && !check.Failed(r) {
+			fixes = append(fixes, m.proposalOf(r))
 		}
-		edits := r.Steps.Edits()
-		target := edits[len(edits)-1].Object.String() // a template comes after its pods
-		risk := report.Protection
-		if scaledown.OnlyNodePools(edits) {
-			risk = report.PodsMove
-		}
-		action := cmp.Or(r.Short, strings.TrimSuffix(r.Summary, "."))
-		fixes = append(fixes, m.once("explained "+action, target, func() *proposal {
-			return &proposal{target: target, action: action, advice: r.Summary, risk: cmp.Or(r.Risk, risk), cautions: r.Cautions,
-				steps: func(*world) change.Steps { return r.Steps }, ownersOnly: m.world.ExposesIrreplaceable(edits)}
-		}))
 	}
 	return fixes
 }
 
-// noteLeftOut names the nodes that only a fix frees which a plan does not make, and says if nodes were not explained.
-func (s *search) noteLeftOut(last *outcome) {
-	if s.tooSmall {
-		s.facts.Gaps.AddText("fixes with small savings", "left out", "the plan leaves out a fix of explain that saves less than its minimum for a step", "")
+// proposalOf takes a fix that states no risk to lift a protection, unless it edits only NodePools.
+func (m *mover) proposalOf(r check.Remedy) *proposal {
+	edits := r.Steps.Edits()
+	target := edits[len(edits)-1].Object.String() // a template comes after its pods
+	risk := report.Protection
+	if scaledown.OnlyNodePools(edits) {
+		risk = report.PodsMove
 	}
-	_, ownersOnly := s.explainedMoves(last)
-	var nodes []string
-	for _, m := range ownersOnly {
-		if s.effort > s.limit {
-			break
-		}
-		if _, o := s.tryMove(last, m); o != nil {
-			removed := o.removed()
-			for name := range m.nodes {
-				if removed[name] != nil {
-					nodes = append(nodes, name)
-				}
-			}
-		}
-	}
-	if slices.Sort(nodes); len(nodes) > 0 {
-		nodes = slices.Compact(nodes)
-		s.facts.Gaps.AddText("fixes that need the workload's owner", "left out", fmt.Sprintf("the plan leaves out fixes that evict a pod of a Job, of an operator or without a controller; explain node shows them for %s",
-			scaledown.Some(nodes)), "")
-	}
-	if e := last.explained; e != nil && e.stopped != nil {
-		s.facts.Gaps.AddText("the end of the cooldown", "not simulated",
-			fmt.Sprintf("no node is removed yet, because %s. %s", e.stopped.Headline, strings.TrimSuffix(e.stopped.Remedies[0].Summary, ".")), "")
-	}
-	if e := last.explained; e != nil && e.skipped > 0 {
-		s.facts.Gaps.AddText("fixes of further causes", "not tried", fmt.Sprintf("explain node may have fixes for %s that the plan did not try: run plan for one pool", check.Plural(e.skipped, "further cause")), "")
-	}
+	action := cmp.Or(r.Short, strings.TrimSuffix(r.Summary, "."))
+	// Two fixes can have the same sentence, such as those that open a budget for different reasons.
+	return m.once("explained "+action+"\n"+r.Steps.String(), target, func() *proposal {
+		return &proposal{target: target, action: action, advice: r.Summary, risk: cmp.Or(r.Risk, risk), cautions: r.Cautions,
+			steps: func(*world) change.Steps { return r.Steps }, ownersOnly: m.world.ExposesIrreplaceable(edits)}
+	})
 }

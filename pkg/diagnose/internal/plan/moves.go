@@ -156,7 +156,7 @@ func (m *mover) addRequests() {
 }
 
 func newMove(fixes []*proposal) *move {
-	fixes = slices.SortedFunc(slices.Values(fixes), func(a, b *proposal) int {
+	fixes = slices.SortedStableFunc(slices.Values(fixes), func(a, b *proposal) int {
 		return cmp.Or(a.risk.Rank()-b.risk.Rank(), cmp.Compare(a.summary(), b.summary()))
 	})
 	return &move{fixes: fixes, risk: riskOf(fixes), key: strings.Join(summaries(fixes), "\n"), nodes: map[string]bool{}}

@@ -166,7 +166,7 @@ func (s *search) describe(fixes []*proposal) (r report.PlanStep, usage string) {
 	for _, f := range fixes {
 		if s.sizingOf[f] != nil {
 			lowered = append(lowered, s.sizingOf[f])
-		} else {
+		} else if !slices.Contains(r.Changes, f.summary()) {
 			r.Changes = append(r.Changes, f.summary())
 		}
 	}

@@ -65,7 +65,7 @@ func matching(pattern string) func() *regexp.Regexp {
 var movesOnlyInstance = report.Caution{Kind: report.CautionAvailability, Text: "The database is down while its only instance moves."}
 
 var operators = []operator{
-	{name: "KubeVirt", pattern: matching(`^kubevirt\.io/|/kubevirt-(?:disruption|migration)`), source: "https://github.com/kubevirt/kubevirt",
+	{name: "KubeVirt", pattern: matching(`^kubevirt\.io/|/kubevirt-(?:disruption|migration)`), source: "https://github.com/kubevirt/kubevirt/blob/main/docs/handling-eviction-requests.md",
 		advice: []operatorAdvice{
 			{by: byAutoscaler, fix: "Migrate the virtual machine (virtctl migrate), or drain the node: only an eviction starts a live migration, and the autoscaler tries none."},
 			{fix: "Migrate the virtual machine; with evictionStrategy LiveMigrate a drain does so automatically. Stop a VM that cannot migrate (virtctl stop)."}}},
@@ -94,9 +94,9 @@ var operators = []operator{
 		advice: []operatorAdvice{
 			{when: requiresAll, fix: "Allow one unavailable ClickHouse pod.", switches: []operatorSwitch{{field: "spec.configuration.clusters[].pdbMaxUnavailable", value: "1"}},
 				caution: report.Caution{Kind: report.CautionAvailability, Text: "A shard without a second replica is down while its pod moves."}}}},
-	{name: "Elastic Cloud on Kubernetes", pattern: matching(`^elasticsearch\.k8s\.elastic\.co/`), source: "https://elastic.co/guide/en/cloud-on-k8s/2.16/k8s-pod-disruption-budget.html",
+	{name: "Elastic Cloud on Kubernetes", pattern: matching(`^elasticsearch\.k8s\.elastic\.co/`), source: "https://elastic.co/guide/en/cloud-on-k8s/current/k8s-pod-disruption-budget.html",
 		advice: []operatorAdvice{
-			{fix: "Restore the Elasticsearch cluster to green. Its default PodDisruptionBudget allows an eviction only then.",
+			{fix: "Restore the Elasticsearch cluster to green. Its default PodDisruptionBudget allows the eviction of a data node only then.",
 				instead: "If spec.podDisruptionBudget replaces the default, lower its minAvailable."}}},
 	{name: "Rook", pattern: matching(`/rook-ceph-(?:osd|mon|mds|mgr|rgw)`), source: "https://github.com/rook/rook/blob/master/design/ceph/ceph-managed-disruptionbudgets.md",
 		advice: []operatorAdvice{
@@ -108,8 +108,8 @@ var operators = []operator{
 			{by: byAutoscaler, followed: markedSafeToEvict, fix: "Let Longhorn keep only the PodDisruptionBudgets that its volumes need. The setting is experimental.",
 				switches: []operatorSwitch{{place: "Longhorn's settings", field: "kubernetes-cluster-autoscaler-enabled", old: "false", value: "true"}},
 				caution:  report.Caution{Kind: report.CautionSideEffect, Text: "Longhorn rebuilds the replicas of each removed node."},
-				instead:  "For this node alone, move the pods that use its volumes, then the replicas (Request Eviction in Longhorn)."},
-			{fix: "Move the pods that use Longhorn volumes on the node, then the replicas (Request Eviction in Longhorn). An attached volume or a last healthy replica blocks the drain, depending on Node Drain Policy."}}},
+				instead:  "For this node alone, move the pods that use its volumes, then the replicas (in Longhorn, disable scheduling and set Eviction Requested)."},
+			{fix: "Move the pods that use Longhorn volumes on the node, then the replicas (in Longhorn, disable scheduling and set Eviction Requested). An attached volume or a last healthy replica blocks the drain, depending on Node Drain Policy."}}},
 	{name: "Strimzi", pattern: matching(`^kafka\.strimzi\.io/|^core\.strimzi\.io/`), source: "https://github.com/strimzi/drain-cleaner#legacy-mode",
 		advice: []operatorAdvice{
 			{by: byAutoscaler, when: all(requiresAll, named("-kafka"), legacyDrainCleaner),
@@ -121,6 +121,7 @@ var operators = []operator{
 			{when: all(requiresAll, named("-zookeeper")), fix: "Allow one unavailable ZooKeeper pod. If that is allowed already, a pod is missing.", switches: []operatorSwitch{strimziBudget("zookeeper")}},
 			{when: requiresAll, fix: "Set maxUnavailable: 1 in template.podDisruptionBudget of the Strimzi resource."}}},
 	{name: "OpenShift", pattern: matching(`^openshift-[\w-]+/[\w-]+-guard-pdb$`),
+		source: "https://github.com/openshift/library-go/blob/master/pkg/operator/staticpod/controller/guard/guard_controller.go",
 		advice: []operatorAdvice{{fix: "Find out why the control plane pod on another node is not ready. OpenShift allows one disruption at a time."}}},
 }
 
@@ -226,10 +227,7 @@ func (o *operator) fixes(b operatorBudget) []FixOption {
 		return nil
 	}
 	a := o.advice[i]
-	r := check.Remedy{Summary: a.fix}
-	if o.source != "" {
-		r.Effect = "see " + o.source
-	}
+	r := check.Remedy{Summary: a.fix, Effect: "see " + o.source}
 	owner := "the resource that owns the PodDisruptionBudget"
 	if ref := facts.WrittenBy(&b.pdb.ObjectMeta); ref != nil {
 		owner = check.Cut(ref.Kind+" "+b.pdb.Namespace+"/"+ref.Name, 200)

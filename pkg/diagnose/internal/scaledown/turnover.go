@@ -41,7 +41,7 @@ func TurnoverOf(c *Cluster, pool string) *turnover.Pool {
 		if historyMissed(c, err) {
 			c.Gaps.AddError(prometheus.KarpenterFolder, err, "turnover before the last hour", "a Prometheus that scrapes Karpenter: --since 24h --prometheus URL")
 		}
-		c.turnovers.pools = turnover.Read(turnover.Input{Snap: read.Snap, At: c.At, Pools: read.Karpenter.Pools, Nodes: read.Nodes, History: h})
+		c.turnovers.pools = turnover.Read(turnover.Input{Snap: read.Snap, At: c.At, Pools: read.Karpenter.Pools, Nodes: read.Nodes, Pods: read.Pods, History: h})
 	})
 	return c.turnovers.pools[pool]
 }

@@ -83,16 +83,18 @@ type owners struct {
 	pools    map[report.Subject][]string
 }
 
-func (o *owners) add(pod *corev1.Pod, pool string) {
+// add returns the pod's workload, if it has one.
+func (o *owners) add(pod *corev1.Pod, pool string) report.Subject {
 	ref, ok := workload.Of(&pod.ObjectMeta)
 	if !ok {
-		return
+		return report.Subject{}
 	}
 	w := report.Subject{Kind: ref.Kind.Kind, Namespace: ref.Namespace, Name: ref.Name}
 	o.byPrefix[[2]string{pod.Namespace, ref.Name}], o.byPrefix[[2]string{pod.Namespace, parent(pod.Name)}] = w, w
 	if pool != "" && !slices.Contains(o.pools[w], pool) {
 		o.pools[w] = append(o.pools[w], pool)
 	}
+	return w
 }
 
 // of is the pod itself if its workload has no pod left.

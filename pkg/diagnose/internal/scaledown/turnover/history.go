@@ -26,7 +26,7 @@ var metricReasons = map[string]report.Reason{
 func (p *Pool) countHistory(h *prometheus.Karpenter) {
 	counts := cmp.Or(h.Pools[p.NodePool], &prometheus.NodePoolCounts{})
 	past := *p
-	past.Turnover = report.Turnover{NodePool: p.NodePool, Nodes: map[report.Reason]int{}, Drift: slices.Clone(p.Drift), Loops: p.Loops}
+	past.Turnover = report.Turnover{NodePool: p.NodePool, Nodes: map[report.Reason]int{}, Drift: slices.Clone(p.Drift), Loops: p.Loops, Pods: p.Pods, Workloads: p.Workloads}
 	past.setRange(FromHistory, h.From, h.Until)
 	past.Launched, past.Recorded, past.Drained, past.Stockouts = counts.Created, true, h.Drained, counts.Disrupted["insufficient_capacity"]
 	past.Size, past.Idle = cmp.Or(int(counts.PeakNodes), p.Size), counts.PeakNodes-counts.MeanNodes

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
@@ -58,6 +59,8 @@ type Input struct {
 	At    time.Time
 	Pools map[string]*karpenter.NodePool
 	Nodes []*disruption.Node
+	// Pods include those that have no node.
+	Pods []corev1.Pod
 	// History is nil without --since.
 	History *prometheus.Karpenter
 }
@@ -100,6 +103,8 @@ type Pool struct {
 	Removals []report.Evidence
 	// Evictions are sorted by time.
 	Evictions []Eviction
+	// displaced are the services that a forceful removal has left without a running pod.
+	displaced []report.Subject
 }
 
 // Disruption is the removal of a NodeClaim.
@@ -123,17 +128,19 @@ func Read(in Input) map[string]*Pool {
 		}
 	}
 	slices.SortStableFunc(removals, func(a, b *life) int { return a.removed.Compare(b.removed) })
+	for name := range in.Pools {
+		out[name] = &Pool{Turnover: report.Turnover{NodePool: name}}
+	}
+	addEvictions(in, out, removals)
 	for name, pool := range in.Pools {
-		p := &Pool{Turnover: report.Turnover{NodePool: name}}
-		p.findServices(lives[name])
-		out[name] = p
+		p := out[name]
+		p.findServices(pool, lives[name])
 		p.countEvents(lives[name], in.At)
 		if in.History != nil {
 			p.countHistory(in.History)
 		}
 		p.judgeExpiry(pool, in.At)
 	}
-	addEvictions(in, out, removals)
 	return out
 }
 
@@ -161,17 +168,25 @@ func Reasons(counts map[report.Reason]int) []report.Reason {
 	return slices.SortedFunc(maps.Keys(counts), func(a, b report.Reason) int { return cmp.Or(counts[b]-counts[a], cmp.Compare(a, b)) })
 }
 
-func (p *Pool) findServices(lives []*life) {
+func isService(kind string) bool {
+	return slices.Contains([]string{workload.Deployment.Kind, workload.StatefulSet.Kind, workload.ReplicaSet.Kind}, kind)
+}
+
+func (p *Pool) findServices(pool *karpenter.NodePool, lives []*life) {
 	var next time.Time
 	seen := map[report.Subject]bool{}
+	if disruption.ExpiresSoon(pool.Spec.Template.Spec) {
+		for _, service := range p.displaced {
+			seen[service] = true
+		}
+	}
 	for _, l := range lives {
 		if l.node == nil || !disruption.ExpiresSoon(l.node.NodeClaim.Spec) {
 			continue
 		}
 		for _, pod := range l.node.Pods {
 			ref, _ := workload.Of(&pod.ObjectMeta)
-			service := slices.Contains([]string{workload.Deployment.Kind, workload.StatefulSet.Kind, workload.ReplicaSet.Kind}, ref.Kind.Kind)
-			if !service || !disruption.IsReschedulable(pod) {
+			if !isService(ref.Kind.Kind) || !disruption.IsReschedulable(pod) {
 				continue
 			}
 			seen[report.Subject{Kind: ref.Kind.Kind, Namespace: ref.Namespace, Name: ref.Name}] = true
@@ -207,10 +222,18 @@ func addEvictions(in Input, pools map[string]*Pool, removals []*life) {
 		return
 	}
 	o := owners{map[[2]string]report.Subject{}, map[report.Subject][]string{}}
+	placed := map[report.Subject]bool{}
 	for _, n := range in.Nodes {
 		pool, _ := n.NodePool()
 		for _, pod := range n.Pods {
-			o.add(pod, pool)
+			if w := o.add(pod, pool); disruption.IsReschedulable(pod) {
+				placed[w] = true
+			}
+		}
+	}
+	for i := range in.Pods {
+		if pod := &in.Pods[i]; pod.Spec.NodeName == "" {
+			o.add(pod, "")
 		}
 	}
 	counts := map[*Pool]map[report.Subject]int{}
@@ -222,6 +245,9 @@ func addEvictions(in Input, pools map[string]*Pool, removals []*life) {
 		}
 		if counts[p] == nil {
 			counts[p] = map[report.Subject]int{}
+		}
+		if e.Reason == Deleted && isService(w.Kind) && !placed[w] {
+			p.displaced = append(p.displaced, w)
 		}
 		counts[p][w]++
 		p.Pods, p.Evictions = p.Pods+1, append(p.Evictions, e)
