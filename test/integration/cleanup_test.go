@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/wait"
 )
@@ -26,4 +27,21 @@ func (c *cluster) deleteNode(t *testing.T, name string) {
 	t.Helper()
 	c.awaitNoPods(t, metav1.NamespaceAll, metav1.ListOptions{FieldSelector: "spec.nodeName=" + name})
 	noError(t, c.admin.CoreV1().Nodes().Delete(context.WithoutCancel(t.Context()), name, metav1.DeleteOptions{}))
+}
+
+// deleteNodeAndPods is for a node whose pods no other cleanup deletes. The node goes first, so that no DaemonSet recreates them.
+func (c *cluster) deleteNodeAndPods(t *testing.T, name string) {
+	t.Helper()
+	ctx, core := context.WithoutCancel(t.Context()), c.admin.CoreV1()
+	deleted := func(err error) {
+		if !apierrors.IsNotFound(err) {
+			noError(t, err)
+		}
+	}
+	deleted(core.Nodes().Delete(ctx, name, metav1.DeleteOptions{}))
+	pods, err := core.Pods(metav1.NamespaceAll).List(ctx, metav1.ListOptions{FieldSelector: "spec.nodeName=" + name})
+	noError(t, err)
+	for _, pod := range pods.Items {
+		deleted(core.Pods(pod.Namespace).Delete(ctx, pod.Name, *metav1.NewDeleteOptions(0)))
+	}
 }

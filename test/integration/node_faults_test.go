@@ -34,9 +34,7 @@ func (c *cluster) shaken(t *testing.T, name string, number int, change func(*cor
 	if _, err := c.admin.CoreV1().Nodes().Create(ctx, node, metav1.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() {
-		_ = c.admin.CoreV1().Nodes().Delete(context.WithoutCancel(ctx), name, metav1.DeleteOptions{})
-	})
+	t.Cleanup(func() { c.deleteNodeAndPods(t, name) })
 }
 
 // ready sets what a node says of itself.

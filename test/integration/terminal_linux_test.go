@@ -152,7 +152,7 @@ func (c *cluster) karpenterNode(t *testing.T, name string, conditions ...corev1.
 	if _, err := nodes.Create(t.Context(), node, metav1.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = nodes.Delete(context.WithoutCancel(t.Context()), name, metav1.DeleteOptions{}) })
+	t.Cleanup(func() { c.deleteNodeAndPods(t, name) })
 }
 
 func wantCounts(t *testing.T, text string, counts map[string]int) {
