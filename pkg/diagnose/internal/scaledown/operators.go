@@ -87,10 +87,10 @@ var operators = []operator{
 				instead:  "To let every primary be evicted, set enable_pod_disruption_budget: false in the operator's configuration."},
 			{fix: "Switch the Postgres primary to a replica on another node (patronictl switchover).",
 				instead: "To let every primary be evicted, set enable_pod_disruption_budget: false in the operator's configuration."}}},
-	{name: "Crunchy Postgres", pattern: matching(`^postgres-operator\.crunchydata\.com/`), source: "https://github.com/CrunchyData/postgres-operator",
+	{name: "Crunchy Postgres", pattern: matching(`^postgres-operator\.crunchydata\.com/`), source: "https://github.com/CrunchyData/postgres-operator/blob/main/internal/controller/postgrescluster/pod_disruption_budget.go",
 		advice: []operatorAdvice{
 			{when: requiresAll, fix: "Lower minAvailable of the instance set or of PgBouncer in the PostgresCluster to one less than its replicas."}}},
-	{name: "Altinity ClickHouse Operator", pattern: matching(`^clickhouse(?:-keeper)?\.altinity\.com/`), source: "https://github.com/Altinity/clickhouse-operator",
+	{name: "Altinity ClickHouse Operator", pattern: matching(`^clickhouse(?:-keeper)?\.altinity\.com/`), source: "https://github.com/Altinity/clickhouse-operator/blob/master/pkg/model/common/creator/pdb.go",
 		advice: []operatorAdvice{
 			{when: requiresAll, fix: "Allow one unavailable ClickHouse pod.", switches: []operatorSwitch{{field: "spec.configuration.clusters[].pdbMaxUnavailable", value: "1"}},
 				caution: report.Caution{Kind: report.CautionAvailability, Text: "A shard without a second replica is down while its pod moves."}}}},
