@@ -95,6 +95,8 @@ type PlanStep struct {
 	Changes []string `json:"changes"`
 	// Risk is the highest of the changes.
 	Risk Risk `json:"risk"`
+	// From is set if the step frees nodes only once a budget window or a timed annotation has ended.
+	From *metav1.Time `json:"from,omitempty"`
 	// Requests are those that the step lowers. Only one step has any.
 	Requests []PlanRequest `json:"requests,omitempty"`
 	// Warnings are the risks of the step, and Cautions their texts.

@@ -332,6 +332,8 @@ type Check struct {
 	HourlySaving *float64 `json:"hourlySaving,omitempty"`
 	// ShrinksAnyway is set if the cluster settles at the same size without the edits, because another node goes instead.
 	ShrinksAnyway bool `json:"shrinksAnyway,omitempty"`
+	// MayStay is set if the edits make the node removable, but the forecast removes other nodes first and then keeps it.
+	MayStay bool `json:"mayStay,omitempty"`
 	// HourlyCost is what a fix that lowers turnover adds, in dollars.
 	HourlyCost *float64 `json:"hourlyCost,omitempty"`
 	// OldPodsGoFirst is set if running pods are deleted before their replacements are admitted, so that a denial is an outage.

@@ -49,18 +49,38 @@ func (s *search) smallSteps(useless []*proposal) (steps []step, stillUseless []*
 	}
 	defer func(usual float64) { s.minStepSaving = usual }(s.minStepSaving)
 	s.minStepSaving = s.anySaving()
+	var unblocking []*move
 	for at := s.start; len(steps) < maxSteps; {
 		m, after := s.explained(at, nil)
 		if m == nil {
-			m, after = s.best(at, slices.DeleteFunc(s.unblockingMoves(at, notWaiting), (*move).needsOwner))
+			unblocking = slices.DeleteFunc(s.unblockingMoves(at, notWaiting), (*move).needsOwner)
+			m, after = s.best(at, unblocking)
 		}
 		if m == nil {
 			break
 		}
 		steps, at = append(steps, step{m.fixes, after}), after
-		_, useless = s.moves(at)
+	}
+	if len(steps) == 0 {
+		steps = s.forOtherNodes(unblocking)
+	}
+	if len(steps) > 0 {
+		_, useless = s.moves(steps[len(steps)-1].outcome)
 	}
 	return steps, useless
+}
+
+// forOtherNodes is the first move that saves by unblocking other nodes than those it is meant for, without the fixes that they do not need.
+func (s *search) forOtherNodes(moves []*move) []step {
+	for _, m := range moves {
+		if s.exhausted() {
+			break
+		}
+		if o := s.try(s.start, m.fixes); s.saves(s.start, o) {
+			return s.tidy([]step{{m.fixes, o}})
+		}
+	}
+	return nil
 }
 
 func sameEdits(w *world, a, b *move) bool {

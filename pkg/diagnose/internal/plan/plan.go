@@ -121,6 +121,10 @@ func (s *search) propose(out *report.Plan) *outcome {
 	if len(steps) == 0 {
 		steps, useless = s.smallSteps(useless)
 	}
+	var wait moment
+	if len(steps) == 0 {
+		steps, wait = s.stepsAfterWaiting()
+	}
 	at, undoer := s.start, fix.NewUndoer(s.facts.Snap)
 	var all change.Steps
 	for _, st := range steps {
@@ -138,6 +142,10 @@ func (s *search) propose(out *report.Plan) *outcome {
 		r.Values, r.Warnings, r.Undo = located, routed.Cautions, routed.Undo
 		r.Command, r.YAML, r.Edits = st.steps.String(), st.steps.Snippet(), st.steps.Edits()
 		r.Budgets = s.changedBudgets(at, st.outcome)
+		if !wait.at.IsZero() {
+			r.From, r.Warnings = new(metav1.NewTime(wait.at)), s.waitWarning(wait).And(r.Warnings)
+			useless = nil // they were tried only at the present time
+		}
 		out.Steps, out.Severity, at = append(out.Steps, completed(r, at, st.outcome)), report.Info, st.outcome
 	}
 	out.Requests = s.requests(steps)
@@ -256,45 +264,6 @@ func pools(start, last *outcome) []report.PlanPool {
 			}
 		}
 		out = append(out, p)
-	}
-	return out
-}
-
-// maxLaterMoments is how many later moments are simulated.
-const maxLaterMoments = 4
-
-// later goes on from the start at the moments when a closed budget opens, and when the last timer and the last timed annotation end.
-func (s *search) later() (out []report.PlanLater) {
-	now := s.start.world.Known.Now
-	moments, ends := map[time.Time]string{}, map[disruption.Check]time.Time{}
-	asked := map[[2]string]bool{}
-	for _, v := range s.start.Verdicts() {
-		name, _ := v.Node.NodePool()
-		if key := [2]string{name, string(v.Reason)}; v.NoBudget && !asked[key] {
-			asked[key] = true
-			if at, _ := scaledown.Opens(s.start.world.Cluster.Pools[name], v.Reason, 1, now); at.After(now) {
-				moments[at.UTC()] = cmp.Or(moments[at.UTC()], "the budget window of NodePool "+name+" ends")
-			}
-		}
-		for _, b := range v.Blockers {
-			if b.Until.After(ends[b.Check]) {
-				ends[b.Check] = b.Until.UTC()
-			}
-		}
-	}
-	if at := ends[disruption.CheckPodDoNotDisrupt]; at.After(now) {
-		moments[at] = "timed do-not-disrupt annotations have expired"
-	}
-	if at := ends[disruption.CheckNotConsolidatable]; at.After(now) {
-		moments[at] = "consolidateAfter has elapsed, if no pod is added or removed"
-	}
-	size := s.start.size
-	times := slices.SortedFunc(maps.Keys(moments), time.Time.Compare)
-	for _, at := range times[:min(len(times), maxLaterMoments)] {
-		then := s.start.Continue(at)
-		if settled := settledSize(then); !then.Bounded && s.measure(size)-s.measure(settled) >= s.least {
-			out, size = append(out, report.PlanLater{At: metav1.NewTime(at), Summary: moments[at], Settled: scaledown.SizeOf(settled)}), settled
-		}
 	}
 	return out
 }

@@ -41,7 +41,7 @@ func (o *Overlay) DeleteDead(n *disruption.Node) (fix FixOption, ok bool) {
 func (o *Overlay) deadState(n *disruption.Node) string {
 	for _, c := range n.Node.Status.Conditions {
 		unreachable := c.Type == corev1.NodeReady && c.Status == corev1.ConditionUnknown && !c.LastTransitionTime.IsZero()
-		if age := o.Known.Now.Sub(c.LastTransitionTime.Time); unreachable && age >= deadAfter {
+		if age := o.in.At.Sub(c.LastTransitionTime.Time); unreachable && age >= deadAfter {
 			return "has been unreachable for " + Span(age.Truncate(time.Minute))
 		}
 	}
