@@ -27,30 +27,18 @@ func (r *Removal) tryForNode(about report.Subject, v *report.NodeVerdict, findin
 		}
 	}
 	switch stays := v.Verdict == report.FateBlocked || v.Verdict == report.FateNeeded; {
-	case !scaledown.Consolidates(findings): // drift or a drain removes it, whatever that saves
+	case scaledown.Drifted(findings), draining(findings): // either removes it, whatever that saves
 	case frees(findings[i]):
 		r.noteShrinksAnyway(&findings[i])
 	case v.Unblocked == report.FateNeeded && !r.Managed(about.Name) && !isNeed(findings[i]): // Cluster Autoscaler checks the need first
 	case stays:
-		if step := r.advisor.PathTo(about.Name, r.poolOf(about.Name)); step != nil {
-			putFirst(&findings[i], r.checked(step))
-		}
-	}
-}
-
-// addPathIfKept is for a node that can be removed alone, but that the forecast keeps. No protection is lifted for such a node.
-func (r *Removal) addPathIfKept(node string, f *check.Finding) {
-	if s := r.Settlement(); !s.Complete() || s.Removed(node) {
-		return
-	}
-	if step := r.advisor.PathTo(node, r.poolOf(node)); step != nil && (step.Risk.Rank() <= report.ClusterSetting.Rank() || scaledown.OnlyNodePools(step.Steps.Edits())) {
-		putFirst(f, r.checked(step))
+		putFirst(&findings[i], r.pathTo(about.Name)...)
 	}
 }
 
 // noteShrinksAnyway withdraws the saving of a fix that only changes which node goes.
 func (r *Removal) noteShrinksAnyway(f *check.Finding) {
-	i := slices.IndexFunc(f.Remedies, func(remedy check.Remedy) bool { return remedy.Check == check.ShownCheck(*f) })
+	i := shownRemedy(*f)
 	edits := f.Remedies[i].Steps.Edits()
 	others := r.advisor.Instead(edits)
 	if len(others) == 0 {
@@ -144,10 +132,22 @@ func (r *Removal) nodeEffect(after *Removal, name string, f check.Finding, found
 		return
 	}
 	out.Frees, out.HourlySaving, out.Remaining = []string{name}, v.HourlySaving, nil
+	if !inGroup && !scaledown.Drifted(found) && after.keeps(name) {
+		out.MayStay, out.Detail = true, "the node can then be removed"
+	}
 	if v.HourlySaving != nil {
 		out.Detail += ", saving " + scaledown.Monthly(*v.HourlySaving)
 	}
 	out.Detail += "."
+	if out.MayStay {
+		out.Detail += " It may stay, because other nodes go first in the forecast."
+	}
+}
+
+// keeps reports whether Karpenter's forecast removes other nodes, and not this one.
+func (r *Removal) keeps(node string) bool {
+	s := r.Settlement()
+	return s.Complete() && len(s.Removes) > 0 && !s.Removed(node)
 }
 
 func (r *Removal) removes(node string) bool { return r.Settlement().Removed(node) }

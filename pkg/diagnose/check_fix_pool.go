@@ -33,9 +33,13 @@ func (r *Removal) poolEffect(after *Removal, out *report.Check) {
 	}
 	savesUnpriced := nodes > 0 && unpriced > 0
 	worthwhile := savesMoney(saved) || nodes == 0 || savesUnpriced
+	changesOnlyOrder := len(was.Removes) > 0 && nodes <= 0 && !savesMoney(saved)
 	switch {
 	case len(freed) > 0 && worthwhile:
 		describeSaving(out, freed, saved)
+	case out.HourlySaving != nil && changesOnlyOrder: // the saving of one node, taken alone
+		out.ShrinksAnyway, out.HourlySaving = true, nil
+		out.Detail = "the change removes this blocker, but the cluster shrinks as much without it."
 	case len(freed)+len(is.Doubts)+len(out.Frees) == 0:
 		out.Reason = scaledown.ReasonFreesNothing
 		if !slices.ContainsFunc(out.Remaining, scaledown.IsNeed) {
@@ -51,6 +55,7 @@ func savesMoney(saved report.PlanSize) bool {
 // describeSaving says what the cluster saves by a fix that removes or replaces the freed nodes.
 func describeSaving(out *report.Check, freed []string, saved report.PlanSize) {
 	out.Frees, out.HourlySaving, out.Detail = freed, nil, "replaces "+check.Plural(max(len(freed), 1), "node")
+	out.MayStay = false // the forecast itself removes these nodes
 	if saved.Nodes > 0 {
 		out.Detail = "removes " + check.Plural(saved.Nodes, "node")
 	}

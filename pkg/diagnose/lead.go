@@ -6,6 +6,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/lifecycle"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/nodes"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/termination"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/watch"
@@ -113,13 +114,13 @@ func watchTiers(r check.Ranking) []check.Tier {
 // nodeTiers answer: what is wrong with this node, and if nothing is, will its autoscaler remove it? With supposed settings, the
 // question is what a restart of the kubelet would do. v is nil unless an autoscaler manages the node.
 func nodeTiers(r check.Ranking, v *report.NodeVerdict, supposed bool) []check.Tier {
-	draining := slices.ContainsFunc(r.Findings, cordoned) && check.HasTrait(r.Findings, report.BlocksEviction)
+	inDrain := draining(r.Findings)
 	freeable := v != nil && v.Unblocked == report.FateDeleted && slices.ContainsFunc(r.Findings, func(f check.Finding) bool {
 		return f.Code.Has(report.Liftable) && f.Subject.Kind == "Node" && f.Plays() == report.RoleCause
 	})
 	drifted := scaledown.Drifted(r.Findings)
 	settingsAccepted := supposed && r.Findings[0].Severity == report.Info
-	beingRemoved := draining || freeable || slices.ContainsFunc(r.Findings, removable)
+	beingRemoved := inDrain || freeable || slices.ContainsFunc(r.Findings, removable)
 	tiers := r.Each(func(f check.Finding) check.Tier {
 		scaleDown, role := f.Code.Group() == report.GroupShrinking, f.Plays()
 		switch tier, problem := problemTier(f); {
@@ -131,7 +132,7 @@ func nodeTiers(r check.Ranking, v *report.NodeVerdict, supposed bool) []check.Ti
 			return tierLast // see weighChurn
 		case problem && (!scaleDown || tier == tierUrgent):
 			return tier
-		case draining && f.Code.Has(report.BlocksEviction):
+		case inDrain && f.Code.Has(report.BlocksEviction):
 			return tierOver
 		case removable(f):
 			return tierDecisive + 1 // not while it is rebooting
@@ -158,10 +159,32 @@ func nodeTiers(r check.Ranking, v *report.NodeVerdict, supposed bool) []check.Ti
 		}
 		return tierRest
 	})
+	if v != nil {
+		weighCordon(r, tiers)
+	}
 	if v != nil && v.Verdict == report.FateBlocked {
 		weighBlockers(r, tiers, v)
 	}
 	return weighChurn(r, tiers, "Node")
+}
+
+// draining reports whether a node is cordoned, and has a pod that cannot be evicted.
+func draining(findings []check.Finding) bool {
+	return slices.ContainsFunc(findings, cordoned) && check.HasTrait(findings, report.BlocksEviction)
+}
+
+// weighCordon puts a blocker before the cordon if its fix frees the node. A cordon stays first while a drain or a controller is at work.
+func weighCordon(r check.Ranking, tiers []check.Tier) {
+	lead := r.Findings[check.Lead(r.Findings, tiers)]
+	if !cordoned(lead) || nodes.CordonEnds(lead) {
+		return
+	}
+	for i, f := range r.Findings {
+		if scaledown.Blocks(f) && !f.Passing && (!r.Tried[i] || frees(f)) {
+			tiers[i] = tierFrees
+			return
+		}
+	}
 }
 
 // weighChurn puts high turnover before all that keeps nodes, and after a critical problem. A fault or a lasting blocker of the node that

@@ -1,6 +1,7 @@
 package diagnose
 
 import (
+	"reflect"
 	"slices"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
@@ -85,9 +86,14 @@ func (r *Removal) checked(step *plan.Step) check.Remedy {
 	return remedy
 }
 
-// putFirst makes a remedy the finding's first, and drops one with the same steps.
-func putFirst(f *check.Finding, remedy check.Remedy) {
-	f.Remedies = slices.Insert(slices.DeleteFunc(slices.Clone(f.Remedies), func(own check.Remedy) bool { return own.Steps.Equal(remedy.Steps) }), 0, remedy)
+// putFirst makes some remedies the finding's first, and drops those that they repeat.
+func putFirst(f *check.Finding, first ...check.Remedy) {
+	repeated := func(own check.Remedy) bool {
+		return slices.ContainsFunc(first, func(r check.Remedy) bool {
+			return own.Steps.Equal(r.Steps) && (len(r.Steps) > 0 || reflect.DeepEqual(own, r))
+		})
+	}
+	f.Remedies = slices.Concat(first, slices.DeleteFunc(slices.Clone(f.Remedies), repeated))
 }
 
 // hasPlanStep reports whether the fix of a finding is a step of a plan.

@@ -27,6 +27,8 @@ type Removal struct {
 	// variants are the cluster after the fixes that were checked, over all questions, by their edits.
 	variants map[string]*Removal
 	advisor  *plan.Advisor
+	// poolLeads are the leading findings of NodePools, by name.
+	poolLeads map[string]check.Finding
 }
 
 // ReadRemoval reads what may remove the nodes of a snapshot, for options that are
@@ -36,7 +38,8 @@ func ReadRemoval(s *snapshot.Snapshot, o Options) *Removal {
 }
 
 func removalOf(c *scaledown.Cluster) *Removal {
-	r := &Removal{Cluster: c, karpenter: karpenter.Of(c), autoscaler: autoscaler.Cluster{Cluster: c}, variants: map[string]*Removal{}}
+	r := &Removal{Cluster: c, karpenter: karpenter.Of(c), autoscaler: autoscaler.Cluster{Cluster: c},
+		variants: map[string]*Removal{}, poolLeads: map[string]check.Finding{}}
 	r.advisor = plan.NewAdvisor(c, r.rulesOf)
 	return r
 }

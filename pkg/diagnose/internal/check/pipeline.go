@@ -32,11 +32,11 @@ func (q Question) Findings() []Finding {
 	return findings
 }
 
-// Answer takes all steps. The answer is nil without a finding.
-func (q Question) Answer() ([]Finding, *report.Answer) {
+// Ranked takes the steps up to the choice of the lead, which is -1 without a finding.
+func (q Question) Ranked() ([]Finding, int) {
 	findings := q.Findings()
 	if len(findings) == 0 {
-		return findings, nil
+		return findings, -1
 	}
 	// An outcome can demote a finding, so the choice is repeated until the lead is one that was tried.
 	ranking := Ranking{Findings: findings, Tried: make([]bool, len(findings))}
@@ -45,6 +45,15 @@ func (q Question) Answer() ([]Finding, *report.Answer) {
 		q.Try(findings, lead)
 		ranking.Tried[lead] = true
 		lead = q.lead(ranking)
+	}
+	return findings, lead
+}
+
+// Answer takes all steps. The answer is nil without a finding.
+func (q Question) Answer() ([]Finding, *report.Answer) {
+	findings, lead := q.Ranked()
+	if lead < 0 {
+		return findings, nil
 	}
 	if q.CheckFixes != nil {
 		q.CheckFixes(findings)

@@ -1,6 +1,7 @@
 package scaledown
 
 import (
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -63,6 +64,13 @@ func (c *Cluster) Settlement() *Settlement {
 	}
 	c.settlement = s
 	return s
+}
+
+// Aside is for a question that another question asks. Until restore is called, gaps are discarded and settlements have their own limit.
+func (c *Cluster) Aside() (restore func()) {
+	gaps, effort := c.Gaps, *c.effort
+	c.Gaps, *c.effort = &gap.Log{}, 0
+	return func() { c.Gaps, *c.effort = gaps, effort }
 }
 
 // IsNeed reports whether a code says that a node's pods have nowhere better to run, as opposed to a blocker that could be lifted.

@@ -64,25 +64,25 @@ func (n *nodeCase) outlastedBy(destinations []*disruption.Node) bool {
 // where they are of one pool.
 func (n *nodeCase) shorterAt(protected []*disruption.Node) []check.Remedy {
 	pool := n.nodeOf(protected[0]).pool
-	shortest := time.Duration(0)
+	shortest, latest := time.Duration(0), ""
 	for i, to := range protected {
 		if n.nodeOf(to).pool != pool {
 			return nil
 		}
 		quiet := n.At.Sub(disruption.TimerOf(pool.Object, to.NodeClaim, n.At).Start)
 		if i == 0 || quiet < shortest {
-			shortest = quiet
+			shortest, latest = quiet, to.Name()
 		}
 	}
 	if shortest < time.Second {
 		return nil
 	}
 	return []check.Remedy{{
-		Summary:  fmt.Sprintf("Set consolidateAfter in NodePool %s to %s or less, the time since the last pod event on those nodes.", pool.Object.Name, scaledown.Span(shortest.Truncate(time.Second))),
+		Summary:  fmt.Sprintf("Set consolidateAfter in NodePool %s to %s or less, the time since the last pod event on node %s.", pool.Object.Name, scaledown.Span(shortest.Truncate(time.Second)), latest),
 		Steps:    pool.set(fmt.Sprintf("%ds", int64(shortest/time.Second)), "disruption", "consolidateAfter"),
 		Short:    "shorten consolidateAfter",
 		Effect:   "those nodes become consolidation destinations, and all of this node's pods fit in the simulation",
-		Cautions: report.Warn(report.CautionRestart, "Those nodes also become consolidatable, as does every node in the NodePool without a pod event for that long."),
+		Cautions: report.Warn(report.CautionRestart, "Every node in the NodePool without a pod event for that long becomes consolidatable."),
 	}}
 }
 

@@ -106,7 +106,7 @@ func nodeCordoned(n *Node) []check.Finding {
 	f.Remedies = []check.Remedy{{Summary: "Uncordon the node if it can accept pods again. Only the audit log shows who cordoned it; a drain does that too.", Steps: change.Uncordon(n.Name)}}
 	who, key, state := n.cordonedBy()
 	if who != "" {
-		f.Reason, f.Key, f.ShortFix = "CordonedByController", key, "wait for the controller"
+		f.Reason, f.Key, f.ShortFix = reasonCordonedByController, key, "wait for the controller"
 		f.Figures = append(f.Figures, report.FigureCause.Row("cordoned by "+who))
 		if key != "" {
 			f.Because = append(f.Because, n.APIEvidence("metadata["+key+"]", check.Clip(state), "it is at work there"))
@@ -141,6 +141,11 @@ func nodeCordoned(n *Node) []check.Finding {
 	}
 	return []check.Finding{f}
 }
+
+const reasonCordonedByController report.Reason = "CordonedByController"
+
+// CordonEnds reports whether the cordon of a finding is expected to end without any action.
+func CordonEnds(f check.Finding) bool { return f.Passing || f.Reason == reasonCordonedByController }
 
 // cordonedAt is when the node lifecycle controller tainted the node for its cordon. It is zero if that is not recorded.
 func (n *Node) cordonedAt() time.Time {
