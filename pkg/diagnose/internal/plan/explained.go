@@ -143,7 +143,7 @@ func (s *search) unblockingMoves(from *outcome, which nodeSelection) []*move {
 	return moves
 }
 
-// nodeSelection selects nodes by whether they wait for a date. Those that do get no step.
+// nodeSelection selects nodes by whether they wait for a date.
 type nodeSelection bool
 
 const (
