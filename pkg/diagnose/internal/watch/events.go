@@ -41,8 +41,9 @@ func isHarmlessStop(e corev1.Event) bool {
 	return slices.Contains([]report.Reason{"DefinitionChanged", "ResizeRestart", "SandboxChanged"}, m.Reason)
 }
 
-// meanRunOf is what [Log.observeEvents] will find once a fix has replaced this pod. Its status has only the last run. "" is any container.
-func meanRunOf(c *facts.Pod, container string) time.Duration {
+// longestMeanRun is the longest of the mean run times in a container's Started events; "" is any container. The pod's status has only the
+// last run. [Log.observeEvents] will find the same time once a fix has replaced the pod.
+func longestMeanRun(c *facts.Pod, container string) time.Duration {
 	if slices.ContainsFunc(c.PodEvents("SandboxChanged", "Killing"), isHarmlessStop) {
 		return 0
 	}

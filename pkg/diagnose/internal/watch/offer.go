@@ -88,7 +88,7 @@ func timeToFailure(c *facts.Pod, container string, h *prometheus.History) time.D
 		replicas := c.Snap.Replicas(workload.SubjectOf(&c.Object.ObjectMeta))
 		pods = append(pods, replicas[:min(len(replicas), maxReplicas)]...)
 	}
-	longest := meanRunOf(c, container)
+	longest := longestMeanRun(c, container)
 	for _, pod := range pods {
 		for _, k := range facts.ContainersOf(pod) {
 			if end := k.End(); end != nil && cmp.Or(container, k.Name) == k.Name && failed(pod, k, end) {
