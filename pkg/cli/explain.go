@@ -112,11 +112,12 @@ func NewCmdExplain(streams genericiooptions.IOStreams) *cobra.Command {
 	pod, node, pool := NewExplainPodOptions(shared), NewExplainNodeOptions(shared), NewExplainNodePoolOptions(shared)
 	cmd := &cobra.Command{
 		SuggestFor: []string{"describe", "why", "debug", "drain"},
-		Use:        "explain (pod NAME | WORKLOAD/NAME | node NAME | nodepool NAME | TYPE/NAME)",
+		Use:        "explain (NAME | TYPE NAME | TYPE/NAME)",
 		Short:      "Explain a pod, workload, node, NodePool or finding",
 		Long: templates.LongDesc(`
 			The type is pod, node, nodeclaim, nodepool, a workload such as deploy or cronjob, or the kind
-			of any other controller of pods. For a workload, the least healthy pods are explained.`),
+			of any other controller of pods. For a workload, the least healthy pods are explained.
+			A name without a type is a pod, or else the one workload of that name.`),
 		Example: templates.Examples(`
 			# Why was this pod OOMKilled? (built-in recording)
 			kubectl noderes explain pod shop/oom --from demo
@@ -146,12 +147,15 @@ func NewCmdExplain(streams genericiooptions.IOStreams) *cobra.Command {
 			}
 			switch {
 			case strings.EqualFold(resource, "finding") && ok:
-				return explainFindings(streams, args)
+				return explainFindings(streams, args, shared.output)
 			case kind != kindNode && kind != kindNodePool && ok:
 				for _, name := range []string{"karpenter-version", "autoscaler-args"} {
 					if cmd.Flags().Changed(name) {
 						return usageErrorf(cmd, "--%s applies only to nodes and nodepools", name)
 					}
+				}
+				if len(args) == 1 && !isType(resource) {
+					return pod.executeName(cmd, args[0])
 				}
 				return pod.execute(cmd, args)
 			case selects && ok:
@@ -168,7 +172,10 @@ func NewCmdExplain(streams genericiooptions.IOStreams) *cobra.Command {
 			case isWorkload(resource) || kind != "":
 				return fmt.Errorf("specify a name: %s NAME", args[0])
 			case len(args) == 1: // as in kubectl logs
-				return pod.execute(cmd, args)
+				return pod.executeName(cmd, args[0])
+			case len(args) == 2 && isUnsupportedType(resource):
+				unsupported := &unsupportedTypeError{resource: resource, name: args[1], namespace: pod.namespaceFlag}
+				return errors.Join(unsupported, pod.commandInsteadOf(cmd.Context(), unsupported))
 			default:
 				return errors.Join(fmt.Errorf("%q is not a known type: use pod NAME, node NAME, nodepool NAME or TYPE/NAME", args[0]), nearestType(args[0], args[1]))
 			}
@@ -182,7 +189,7 @@ func NewCmdExplain(streams genericiooptions.IOStreams) *cobra.Command {
 	pod.addFlags(cmd)
 	pod.addSelectFlags(cmd)
 	shared.karpenter.addFlags(cmd)
-	cmd.AddCommand(newCmdExplainPod(pod), newCmdExplainNode(node), newCmdExplainNodePool(pool), newCmdExplainFinding(streams))
+	cmd.AddCommand(newCmdExplainPod(pod), newCmdExplainNode(node), newCmdExplainNodePool(pool), newCmdExplainFinding(shared))
 	return cmd
 }
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -11,22 +12,24 @@ import (
 	"k8s.io/kubectl/pkg/util/templates"
 
 	"github.com/noderes/kubectl-noderes/docs/findings"
+	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/render"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-func newCmdExplainFinding(streams genericiooptions.IOStreams) *cobra.Command {
+func newCmdExplainFinding(o *explainOptions) *cobra.Command {
 	return &cobra.Command{
-		Use:     "finding [CODE... | REASON...]",
+		Use:     "finding [CODE... | REASON... | ALERT...]",
 		Aliases: []string{"findings"},
-		Short:   "Describe a finding code, or list the codes behind a reason",
+		Short:   "Describe a finding code, a Kubernetes reason or an alert",
 		Long: templates.LongDesc(`
-			Every report ends with the code of its finding. The page of a code describes the cause,
-			how the plugin detects it, and how to fix it. The pages are built into the plugin.
+			Every report ends with the code of its finding. For a code, the command prints its meaning and
+			its fix. -o wide prints the whole page, which also says how the plugin detects the cause.
 
 			For a Kubernetes reason, such as OOMKilled or DisruptionBlocked, the command lists the
-			codes that can explain it.`),
+			codes that can explain it. For a common Prometheus alert, such as CPUThrottlingHigh or
+			KubePodCrashLooping, it prints the command to run.`),
 		Example: templates.Examples(`
 			# Describe a code
 			kubectl noderes explain finding cpu-quota-throttled
@@ -34,46 +37,49 @@ func newCmdExplainFinding(streams genericiooptions.IOStreams) *cobra.Command {
 			# List the possible causes of a status
 			kubectl noderes explain finding OOMKilled
 
+			# What do I run for this alert?
+			kubectl noderes explain finding KubePodCrashLooping
+
 			# List all codes
 			kubectl noderes explain finding`),
 		ValidArgsFunction: func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
-			return append(findingCodes(), report.KubernetesReasons()...), cobra.ShellCompDirectiveNoFileComp
+			return slices.Concat(findingCodes(), report.KubernetesReasons(), alertNames()), cobra.ShellCompDirectiveNoFileComp
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
-				return listFindings(streams.Out, report.Catalogue())
+				return listFindings(o.Out, report.Catalogue())
 			}
-			return explainFindings(streams, args)
+			return explainFindings(o.IOStreams, args, o.output)
 		},
 	}
 }
 
-// explainFindings writes the page of each code. It continues after an unknown code.
-func explainFindings(streams genericiooptions.IOStreams, codes []string) error {
+// explainFindings describes each code, reason or alert. It continues after an unknown word.
+func explainFindings(streams genericiooptions.IOStreams, words []string, format string) error {
 	var errs []error
-	for i, word := range codes {
+	for i, word := range words {
 		word = strings.TrimPrefix(word, "finding/")
 		code := strings.ToLower(word)
-		page, ok := "", false
+		page, isCode := "", false
 		if _, known := report.Lookup(report.Code(code)); known {
-			page, ok = findings.Page(code)
+			page, isCode = findings.Page(code)
 		}
 		entries := report.Explaining(word)
-		if !ok && len(entries) == 0 {
-			err := fmt.Errorf("no finding has the code or reason %q", word)
-			if near := append(workload.Nearest(findingCodes(), code), workload.Nearest(report.KubernetesReasons(), word)...); len(near) > 0 {
-				err = fmt.Errorf("%w; nearest: %s", err, strings.Join(near, ", "))
-			}
-			errs = append(errs, err)
+		alert, alertName, isAlert := findAlert(word)
+		if !isCode && !isAlert && len(entries) == 0 {
+			errs = append(errs, errUnknownFinding(word))
 			continue
 		}
-		if i > 0 {
+		if i > len(errs) {
 			fmt.Fprintln(streams.Out)
 		}
 		var err error
-		if ok {
-			err = render.ManualPage(streams.Out, strings.Replace(page, " · ", ", ", 1), render.Style{Width: helpWidth(streams.Out)})
-		} else {
+		switch {
+		case isCode:
+			err = writeFindingPage(streams.Out, code, page, format)
+		case isAlert:
+			err = alert.write(streams.Out, alertName)
+		default:
 			err = listFindings(streams.Out, entries)
 		}
 		if err != nil {
@@ -81,6 +87,34 @@ func explainFindings(streams genericiooptions.IOStreams, codes []string) error {
 		}
 	}
 	return errors.Join(errs...)
+}
+
+func errUnknownFinding(word string) error {
+	err := fmt.Errorf("no finding has the code or reason %q", word)
+	near := slices.Concat(workload.Nearest(findingCodes(), strings.ToLower(word)), workload.Nearest(report.KubernetesReasons(), word), workload.Nearest(alertNames(), word))
+	if len(near) > 0 {
+		return fmt.Errorf("%w; nearest: %s", err, strings.Join(near, ", "))
+	}
+	return err
+}
+
+// writeFindingPage writes the summary of a page in the default format, and the whole page in any other.
+func writeFindingPage(w io.Writer, code, page, format string) error {
+	page = strings.Replace(page, " · ", ", ", 1)
+	style := render.Style{Width: helpWidth(w)}
+	if plainFormat(format) != formatText {
+		return render.ManualPage(w, page, style)
+	}
+	summary, fixIsCut := findingSummary(page)
+	if err := render.ManualPage(w, summary, style); err != nil {
+		return err
+	}
+	rest := "For the whole page, with how the plugin detects this, run:"
+	if fixIsCut {
+		rest = "For the rest of the fix, and how the plugin detects this, run:"
+	}
+	_, err := fmt.Fprintf(w, "\n%s  %s\n", fill("", "", rest, style.Width), change.Plugin("explain", "finding", code, "-o", formatWide))
+	return err
 }
 
 // listFindings writes a row for each code, wrapped on a terminal only.

@@ -100,6 +100,10 @@ func (o *ExplainPodOptions) execute(cmd *cobra.Command, args []string) error {
 	if err := o.Complete(cmd, args); err != nil {
 		return err
 	}
+	return o.validateAndRun(cmd)
+}
+
+func (o *ExplainPodOptions) validateAndRun(cmd *cobra.Command) error {
 	if err := o.Validate(cmd); err != nil {
 		return err
 	}

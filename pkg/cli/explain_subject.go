@@ -34,9 +34,10 @@ func (o *ExplainPodOptions) explainOnlyPod(cmd *cobra.Command) error {
 	return o.execute(cmd, nil)
 }
 
-// findingHint is for a pod's name that is a finding code or a Kubernetes reason. It is nil for other names.
+// findingHint is for a pod's name that is a finding code, a Kubernetes reason or an alert. It is nil for other names.
 func findingHint(name string) error {
-	if _, isCode := report.Lookup(report.Code(name)); !isCode && len(report.Explaining(name)) == 0 {
+	_, _, isAlert := findAlert(name)
+	if _, isCode := report.Lookup(report.Code(name)); !isCode && !isAlert && len(report.Explaining(name)) == 0 {
 		return nil
 	}
 	return fmt.Errorf("to read what %s means, run: %s", name, change.Plugin("explain", "finding", name))

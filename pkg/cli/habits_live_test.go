@@ -43,7 +43,7 @@ func TestNotFoundNamesWhatWasMeant(t *testing.T) {
 		"/apis/apps/v1/namespaces/shop/deployments/web": `{}`,
 	})
 	for arg, want := range map[string]string{
-		"deploy/api": "exists in namespace bank", "n1": "node/n1", "web": "deploy/web", "dpeloy/web": "did you mean deploy/web?", "database/main": `control a pod in namespace "shop"`,
+		"deploy/api": "exists in namespace bank", "n1": "node/n1", "pod/web": "deploy/web", "dpeloy/web": "did you mean deploy/web?", "database/main": `control a pod in namespace "shop"`,
 	} {
 		if _, errOut := run(t, ExitError, "explain", arg, "--kubeconfig", config, "--access=api"); !strings.Contains(errOut, want) {
 			t.Errorf("%s: %q", arg, errOut)

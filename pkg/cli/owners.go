@@ -53,13 +53,26 @@ func isUnsupportedType(word string) bool {
 	return slices.ContainsFunc(strings.Fields(types), func(t string) bool { return word == t || word == t+"s" })
 }
 
+// unsupportedTypeError is for an object that controls no pods. namespace is the value of -n.
+type unsupportedTypeError struct {
+	resource, name, namespace string
+}
+
+func (e *unsupportedTypeError) Error() string {
+	return fmt.Sprintf("the type %q is not supported: it must be a pod, workload, node, nodeclaim or nodepool", e.resource)
+}
+
+func (e *unsupportedTypeError) isService() bool {
+	return slices.Contains([]string{"svc", "service", "services"}, strings.ToLower(e.resource))
+}
+
 // errNotAType explains why WORD/NAME was not accepted as TYPE/NAME.
 func (o *sourceOptions) errNotAType(word, name, namespace string) error {
 	if slices.Contains([]string{".yaml", ".yml", ".json", ".txt", ".gz", ".html"}, path.Ext(name)) {
 		return fmt.Errorf("to read a file, run: %s", change.Plugin("explain", "pods", "--from", word+"/"+name))
 	}
 	if isUnsupportedType(word) {
-		return fmt.Errorf("the type %q is not supported: it must be a pod, workload, node, nodeclaim or nodepool", word)
+		return &unsupportedTypeError{resource: word, name: name, namespace: namespace}
 	}
 	if near := nearestType(word, name); near != nil {
 		return near

@@ -92,6 +92,8 @@ func FindPod(pods []corev1.Pod, namespace, name string) (*corev1.Pod, error) {
 		return nil, fmt.Errorf("pod %q appears %d times in namespace %q of the bundle", name, len(found), namespace)
 	case len(elsewhere) > 0:
 		return nil, &NotFoundError{What: "pods", Name: name, In: fmt.Sprintf("namespace %q of the bundle", namespace), Known: prefixed("namespace ", elsewhere)}
+	case len(known) == 0 && len(pods) > 0:
+		return nil, &NotFoundError{What: "pods", Name: name, In: fmt.Sprintf("namespace %q of the bundle", namespace)}
 	default:
 		return nil, &NotFoundError{What: "pods", Name: name, Known: known}
 	}

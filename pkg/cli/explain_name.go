@@ -1,0 +1,174 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/labels"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/collect"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
+)
+
+// executeName explains an argument without a known type: the pod of that name, or else the one workload of that name.
+func (o *ExplainPodOptions) executeName(cmd *cobra.Command, arg string) error {
+	err := o.Complete(cmd, []string{arg})
+	if err == nil && len(o.names) == 1 {
+		err = o.selectWorkloadOfName(cmd.Context(), o.names[0])
+	}
+	if err == nil {
+		err = o.validateAndRun(cmd)
+	}
+	// Only after a failure, because ingress/web can also be a deleted pod in the namespace ingress.
+	if unsupported := (*unsupportedTypeError)(nil); errors.As(err, &unsupported) {
+		if next := o.commandInsteadOf(cmd.Context(), unsupported); next != nil {
+			return errors.Join(unsupported, next)
+		}
+	}
+	return err
+}
+
+// selectWorkloadOfName replaces a pod that does not exist by the workload of the same name, if there is one.
+func (o *ExplainPodOptions) selectWorkloadOfName(ctx context.Context, name string) error {
+	if err := o.explainOptions.validate(); err != nil {
+		return err
+	}
+	namespace, err := o.namespaceToSearch(o.namespace)
+	if err != nil {
+		return err
+	}
+	if lacks, err := o.lacksPod(ctx, namespace, name); !lacks {
+		return err
+	}
+	refs, err := o.workloadsNamed(ctx, namespace, name)
+	switch {
+	case len(refs) == 0:
+		return err
+	case len(refs) > 1:
+		return fmt.Errorf("several workloads are named %q: specify %s", name, strings.Join(argumentsOf(refs), " or "))
+	}
+	if o.selection == nil {
+		o.selection = &workload.Selection{Namespace: o.namespace, Most: o.maxPods}
+	}
+	o.selection.Workloads, o.names, o.typeHint = refs, nil, nil
+	return nil
+}
+
+// namespaceToSearch is "" for all namespaces.
+func (o *ExplainPodOptions) namespaceToSearch(asked string) (string, error) {
+	switch {
+	case o.allNamespaces:
+		return "", nil
+	case o.from != "":
+		return asked, nil
+	}
+	return o.cluster.namespace(asked)
+}
+
+func (o *ExplainPodOptions) lacksPod(ctx context.Context, namespace, name string) (bool, error) {
+	if o.from != "" {
+		s, err := o.open()
+		if err != nil {
+			return false, err
+		}
+		pods, _ := s.Pods() // the question reports an input without pods
+		return !slices.ContainsFunc(pods, func(p corev1.Pod) bool { return p.Name == name && (namespace == "" || p.Namespace == namespace) }), nil
+	}
+	if namespace == "" { // -A cannot name a pod
+		return true, nil
+	}
+	client, err := o.cluster.client()
+	if err != nil {
+		return false, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, o.cluster.timeout)
+	defer cancel()
+	return collect.LacksPod(ctx, client, namespace, name), nil
+}
+
+// workloadsNamed returns a reference for each kind that has a workload of this name.
+func (o *ExplainPodOptions) workloadsNamed(ctx context.Context, namespace, name string) ([]workload.Ref, error) {
+	var candidates []workload.Ref
+	for _, kind := range append(workload.Kinds(), workload.CronJob, workload.Custom("rollout")) {
+		candidates = append(candidates, workload.Ref{Kind: kind, Namespace: namespace, Name: name})
+	}
+	if o.from != "" {
+		s, err := o.open()
+		if err != nil {
+			return nil, err
+		}
+		pods, _ := s.Pods() // the input may have only the workload
+		return slices.DeleteFunc(candidates, func(ref workload.Ref) bool {
+			hasPod := slices.ContainsFunc(pods, func(p corev1.Pod) bool { return workload.Owner{Ref: ref}.Owns(&p.ObjectMeta) })
+			return !hasPod && (ref.Kind.IsCustom() || !slices.Contains(diagnose.WorkloadNames(s, ref.Kind, namespace), name))
+		}), nil
+	}
+	client, err := o.cluster.client()
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, o.cluster.timeout)
+	defer cancel()
+	return collect.ExistingWorkloads(ctx, client, candidates), nil
+}
+
+func argumentsOf(refs []workload.Ref) (args []string) {
+	for _, ref := range refs {
+		args = append(args, ref.Argument())
+	}
+	return args
+}
+
+// commandInsteadOf names a command for the pods behind an object that cannot be explained itself. It is nil if it finds none.
+func (o *ExplainPodOptions) commandInsteadOf(ctx context.Context, object *unsupportedTypeError) error {
+	namespace, err := o.namespaceToSearch(object.namespace)
+	if err != nil || o.explainOptions.validate() != nil {
+		return nil // the caller has that error
+	}
+	// Bundles have no Services.
+	if object.isService() && o.from == "" && namespace != "" {
+		return o.commandForService(ctx, namespace, object.name)
+	}
+	refs, _ := o.workloadsNamed(ctx, namespace, object.name)
+	var lines []error
+	for _, ref := range refs {
+		lines = append(lines, fmt.Errorf("to explain the %s of that name, run: %s", ref.Kind.Kind, o.explainCommand(namespace, ref.Argument())))
+	}
+	return errors.Join(lines...)
+}
+
+func (o *ExplainPodOptions) commandForService(ctx context.Context, namespace, name string) error {
+	client, err := o.cluster.client()
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, o.cluster.timeout)
+	defer cancel()
+	selector, err := collect.ServiceSelector(ctx, client, namespace, name)
+	switch {
+	case err != nil:
+		return err
+	case len(selector) == 0:
+		return fmt.Errorf("the Service %s/%s has no selector, so it selects no pods", namespace, name)
+	}
+	return fmt.Errorf("to explain the pods that the Service selects, run: %s", o.explainCommand(namespace, "pods", "-l", labels.Set(selector).String()))
+}
+
+// explainCommand asks about another subject in the same cluster or input.
+func (o *ExplainPodOptions) explainCommand(namespace string, subject ...string) string {
+	words := slices.Concat([]string{"explain"}, subject, flagWords("-n", namespace))
+	if o.allNamespaces {
+		words = append(words, "-A")
+	}
+	if o.from != "" {
+		return change.Plugin(words...).Flags("--from", o.from).String()
+	}
+	return o.cluster.command(change.Plugin(words...))
+}
