@@ -38,6 +38,11 @@ func fillWords(lead, indent string, words []string, width int) string {
 
 // twoColumns aligns names and wraps their descriptions. A long name does not widen the column for the others.
 func twoColumns(rows [][2]string, width int) string {
+	return strings.Join(alignColumns(rows, width), "")
+}
+
+// alignColumns returns the lines of each row of twoColumns.
+func alignColumns(rows [][2]string, width int) (aligned []string) {
 	const minIndent = 8 // deeper than any flag starts
 	column := minIndent
 	for _, row := range rows {
@@ -45,11 +50,10 @@ func twoColumns(rows [][2]string, width int) string {
 			column = max(column, n)
 		}
 	}
-	var b strings.Builder
 	for _, row := range rows {
-		b.WriteString(fill(row[0]+strings.Repeat(" ", max(2, column-len(row[0]))), strings.Repeat(" ", column), row[1], width))
+		aligned = append(aligned, fill(row[0]+strings.Repeat(" ", max(2, column-len(row[0]))), strings.Repeat(" ", column), row[1], width))
 	}
-	return b.String()
+	return aligned
 }
 
 var flagLine = regexp.MustCompile(`(?m)^( +-.*?)  +(.*)$`)

@@ -56,14 +56,7 @@ func usage(cmd *cobra.Command) error {
 func writeUsage(w io.Writer, cmd *cobra.Command) {
 	width := helpWidth(w)
 	if cmd.HasAvailableSubCommands() {
-		var rows [][2]string
-		for _, c := range cmd.Commands() {
-			if c.IsAvailableCommand() {
-				rows = append(rows, [2]string{"  " + c.Name(), c.Short})
-			}
-		}
-		// Scripts take the first word of each line for a command, so only a terminal gets them wrapped.
-		fmt.Fprintf(w, "Available Commands:\n%s\n", twoColumns(rows, terminalWidth(w)))
+		fmt.Fprintln(w, commandList(cmd, terminalWidth(w)))
 	}
 	own, others, connects := pflag.NewFlagSet("", pflag.ContinueOnError), []string{}, false
 	cmd.Flags().VisitAll(func(f *pflag.Flag) {

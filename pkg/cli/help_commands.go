@@ -1,0 +1,64 @@
+package cli
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+)
+
+// A commandGroup has the commands that answer one question.
+type commandGroup struct {
+	question string
+	names    []string
+}
+
+// commandGroups are in the order of the help, with the everyday commands first.
+var commandGroups = []commandGroup{
+	{"What is wrong, and did the fix work?", []string{"explain", "scan", "verify", "top"}},
+	{"Which nodes can be removed, and when?", []string{"plan", "budgets"}},
+	{"Which CPUs and memory does a pod get?", []string{"placement", "whatif"}},
+	{"How do I work without a cluster?", []string{"collect", "demo"}},
+}
+
+// commandList lists a command's subcommands for a terminal of this width, or for a pipe if the width is 0.
+func commandList(cmd *cobra.Command, width int) string {
+	var groups []commandGroup
+	if !cmd.HasParent() {
+		groups = commandGroups
+	}
+	var rows, index [][2]string
+	add := func(c *cobra.Command) { rows = append(rows, [2]string{"  " + c.Name(), c.Short}) }
+	others := slices.DeleteFunc(slices.Clone(cmd.Commands()), func(c *cobra.Command) bool { return !c.IsAvailableCommand() })
+	headings := map[int]string{} // by the group's first row
+	for _, group := range groups {
+		headings[len(rows)] = group.question
+		index = append(index, [2]string{"  " + group.question, strings.Join(group.names, ", ")})
+		for _, name := range group.names {
+			if i := slices.IndexFunc(others, func(c *cobra.Command) bool { return c.Name() == name }); i >= 0 {
+				add(others[i])
+				others = slices.Delete(others, i, i+1)
+			}
+		}
+	}
+	headings[len(rows)] = "Other commands:"
+	for _, c := range others {
+		add(c)
+	}
+	all := "Available Commands:\n" + twoColumns(rows, width)
+	switch {
+	case len(groups) == 0:
+		return all
+	case width == 0:
+		// Scripts take the first word of each line under that heading for a command, so a pipe gets the questions apart.
+		return "Commands by question:\n" + twoColumns(index, 0) + "\n" + all
+	}
+	var text strings.Builder
+	for i, row := range alignColumns(rows, width) {
+		if heading, ok := headings[i]; ok {
+			text.WriteString("\n" + heading + "\n")
+		}
+		text.WriteString(row)
+	}
+	return strings.TrimPrefix(text.String(), "\n")
+}
