@@ -33,10 +33,15 @@ type accessOptions struct {
 	accessFlag *pflag.Flag
 	pods       collect.NodePods
 	noInspect  bool
+	// fromVariable says that accessVariable has replaced the default of access.
+	fromVariable bool
 
 	namespaceFlag       *pflag.Flag
 	labels, annotations []string
 }
+
+// accessVariable sets the default of --access, so that a team can make the plugin read-only.
+const accessVariable = "NODERES_ACCESS"
 
 var (
 	accessValues = []string{string(collect.AccessAPI), string(collect.AccessExec), string(collect.AccessNode)}
@@ -60,7 +65,10 @@ func (o *accessOptions) addTableFlags(cmd *cobra.Command, agents cobra.Completio
 func (o *accessOptions) add(cmd *cobra.Command, agents cobra.CompletionFunc, values []string, usual collect.Access, usage string) {
 	o.values = values
 	flags := cmd.PersistentFlags()
-	flags.StringVar(&o.access, "access", string(usual), usage)
+	flags.StringVar(&o.access, "access", string(usual), usage+". $"+accessVariable+" overrides the default")
+	if value := os.Getenv(accessVariable); value != "" {
+		o.access, o.fromVariable = value, true
+	}
 	flags.DurationVar(&o.pods.Sample, "sample", 5*time.Second, "Time between the two counter samples that rates are computed from; 0 takes one sample. If not set, the kubelet's recent counters serve as a pod's first sample where possible")
 	o.sample, o.accessFlag = flags.Lookup("sample"), flags.Lookup("access")
 	flags.StringVar(&o.via, "via", "", "Read node files through an existing pod instead of a debug pod: ds/NAMESPACE/NAME or pod/NAMESPACE/NAME. The pod needs a shell and must mount the host's /, or /proc and /sys, as node-exporter does")
@@ -103,8 +111,12 @@ func (o *accessOptions) complete(timeout time.Duration) (collect.Access, collect
 	if pods.Image == "" {
 		pods.Image = nodepod.DefaultImage
 	}
-	access := o.access
-	if o.via != "" && !o.accessFlag.Changed {
+	access, source := o.access, "--access"
+	switch {
+	case o.accessFlag.Changed:
+	case o.fromVariable: // --via must not lift what a team has set
+		source = "$" + accessVariable
+	case o.via != "":
 		access = string(collect.AccessNode)
 	}
 	pods.Namespace = debugPodNamespace(o.namespaceFlag)
@@ -118,10 +130,10 @@ func (o *accessOptions) complete(timeout time.Duration) (collect.Access, collect
 	switch {
 	case err != nil:
 		err = fmt.Errorf("--via: %w", err)
-	case o.via != "" && access != string(collect.AccessNode):
-		err = fmt.Errorf("--via reads node files and cannot be used with --access=%s", o.access)
 	case !slices.Contains(o.values, o.access):
-		err = fmt.Errorf("--access=%q must be one of: %s", o.access, strings.Join(o.values, ", "))
+		err = fmt.Errorf("%s=%q must be one of: %s", source, o.access, strings.Join(o.values, ", "))
+	case o.via != "" && access != string(collect.AccessNode):
+		err = fmt.Errorf("--via reads node files and cannot be used with %s=%s; it needs --access=node", source, o.access)
 	case !slices.Contains(dryRunValues, o.dryRun):
 		err = fmt.Errorf("--dry-run=%q must be one of: none, client, server", o.dryRun)
 	case o.pullPolicy != "" && !slices.Contains(pullPolicies, o.pullPolicy):
