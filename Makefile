@@ -32,7 +32,7 @@ GOLANGCI_LINT ?= github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 LINTED_SINCE ?= c5af32a
 APIDIFF ?= golang.org/x/exp/cmd/apidiff@v0.0.0-20261121134650-e1094eeca1b5
 # The last commit whose Go API is promised.
-RELEASED ?= a2d16835
+RELEASED ?= 7c5ff6aa
 DIST ?= dist
 # Where `make install` puts the plugin.
 BINDIR ?= $(HOME)/.local/bin
@@ -112,7 +112,7 @@ help:
 	@printf '\ndocs/development/testing.md describes the slower targets, their variables and what they need.\n'
 
 ##@ Slower checks
-.PHONY: sweeps race fuzz check-api check-workflows readme-test page-test page-test-build scheduled
+.PHONY: sweeps race fuzz check-api update-api check-workflows readme-test krew-install-test page-test page-test-build scheduled
 
 ## sweeps: check properties on every recorded case
 sweeps:
@@ -139,6 +139,10 @@ fuzz:
 check-api:
 	hack/check-api $(RELEASED) $(APIDIFF)
 
+## update-api: list the names exported since then in hack/api-additions.txt
+update-api:
+	hack/check-api --update $(RELEASED) $(APIDIFF)
+
 ## check-workflows: check the GitHub workflows with actionlint
 check-workflows:
 	actionlint
@@ -146,6 +150,10 @@ check-workflows:
 ## readme-test: follow the README in an empty home directory
 readme-test:
 	cd test/krew && $(GO) test -count=1 -timeout 9m -v -run '^TestReadme$$' .
+
+## krew-install-test: install this platform's build with krew, and run it
+krew-install-test:
+	cd test/krew && $(GO) test -count=1 -timeout 9m -v -run '^TestInstallKrew$$' .
 
 ## page-test: check the HTML pages in Chromium
 page-test: page-test-build

@@ -1,11 +1,13 @@
 package krew
 
 import (
+	"encoding/json"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -13,16 +15,24 @@ import (
 
 const module = "github.com/noderes/kubectl-noderes"
 
-// answers checks that an installed plugin answers each kind of question.
+// answers checks that an installed plugin answers each kind of question. It reads kinds and codes, because text for people may change.
 func answers(t *testing.T, plugin func(args ...string) string) {
 	t.Helper()
-	for command, want := range map[string]string{
-		"explain pod --from demo":            "OOMKilled  shop/oom",
-		"budgets --from demo/karpenter":      "NODEPOOL",
-		"plan --from demo/karpenter -o json": `"kind": "PlanReport"`,
+	for _, c := range []struct{ command, kind, code string }{
+		{"explain pod shop/oom --from demo", "PodReport", "container-memory-limit-oom"},
+		{"explain nodepool np-ceil --from demo/karpenter", "NodePoolReport", "budget-zero-always"},
+		{"budgets np-ceil --from demo/karpenter", "BudgetReport", "budget-zero-always"},
+		{"plan --from demo/karpenter", "PlanReport", ""},
 	} {
-		if out := plugin(strings.Fields(command)...); !strings.Contains(out, want) {
-			t.Errorf("%s prints:\n%s", command, out)
+		out := plugin(strings.Fields(c.command + " -o json")...)
+		var report struct {
+			Kind     string
+			Findings []struct{ Code string }
+		}
+		err := json.Unmarshal([]byte(out), &report)
+		hasCode := slices.Contains(report.Findings, struct{ Code string }{c.code})
+		if err != nil || report.Kind != c.kind || c.code != "" && !hasCode {
+			t.Errorf("%s: want a %s with the code %q, got %v and:\n%s", c.command, c.kind, c.code, err, out)
 		}
 	}
 }

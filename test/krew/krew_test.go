@@ -38,6 +38,7 @@ func TestKrew(t *testing.T) {
 	t.Run("validate", func(t *testing.T) {
 		// krew's own command: the rules of its index, and an installation of every platform.
 		w.on(t)
+		w.build(w.source, "validate-krew-manifest", "./cmd/validate-krew-manifest")
 		file := filepath.Join(t.TempDir(), "noderes.yaml")
 		write(t, file, old.served(t, server.URL))
 		if _, stderr := w.run("validate-krew-manifest", "-manifest", file); !strings.Contains(stderr, fmt.Sprintf("all %d spec.platforms installed fine", len(old.sums))) {

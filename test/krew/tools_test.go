@@ -20,11 +20,12 @@ const (
 // world is a user's machine of its own: HOME, krew's root and a PATH on which
 // kubectl is the real one and, of plugins, only krew's folder and krew itself.
 type world struct {
-	t     *testing.T
-	ctx   context.Context
-	tools string // kubectl, kubectl-krew, validate-krew-manifest
-	root  string // KREW_ROOT
-	env   []string
+	t      *testing.T
+	ctx    context.Context
+	tools  string // kubectl, kubectl-krew, validate-krew-manifest
+	root   string // KREW_ROOT
+	source string // of krew
+	env    []string
 }
 
 // newWorld builds the tools. What cannot be had here skips the test; what is
@@ -53,8 +54,8 @@ func newWorld(t *testing.T, ctx context.Context) *world {
 	if module.Sum != krewSum {
 		t.Fatalf("%s has sum %s, want %s", krewModule, module.Sum, krewSum)
 	}
-	w.build(module.Dir, "kubectl-krew", "./cmd/krew")
-	w.build(module.Dir, "validate-krew-manifest", "./cmd/validate-krew-manifest")
+	w.source = module.Dir
+	w.build(w.source, "kubectl-krew", "./cmd/krew")
 	if kubectl, err := exec.LookPath("kubectl"); err != nil {
 		w.build("../kubectl", "kubectl", ".")
 	} else if err := os.Symlink(kubectl, filepath.Join(w.tools, "kubectl")); err != nil {

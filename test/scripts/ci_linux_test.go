@@ -10,7 +10,7 @@ import (
 
 // ciTargets are the make targets that each script must run.
 var ciTargets = map[string][]string{
-	".ci/run":       strings.Fields("test sweeps race lint check-api check-workflows readme-test conformance conformance-karpenter integration"),
+	".ci/run":       strings.Fields("test sweeps race lint check-api check-workflows readme-test krew-install-test conformance conformance-karpenter integration"),
 	".ci/scheduled": strings.Fields("krew bench-startup page-test bench-scale integration-history integration-victoria"),
 }
 
