@@ -11,7 +11,7 @@ import (
 // The stand-in for apidiff prints $REPORT when it compares. That for go installs it, and that for git gives an empty archive.
 const (
 	stubAPIDiff = `[ "$2" = -w ] || printf '%s' "$REPORT"`
-	stubGo      = `[ "$1" != install ] || cp "$HOME/apidiff" "$GOBIN"`
+	stubGo      = `case $1 in list) echo example.com ;; install) cp "$HOME/apidiff" "$GOBIN" ;; esac`
 	stubGit     = `tar -c -T /dev/null`
 )
 
@@ -46,6 +46,7 @@ func TestCheckAPIAcceptsOnlyListedAdditions(t *testing.T) {
 		{"--update", one, 0, ""},
 		{"", one, 0, ""},
 		{"", "Incompatible changes:\n- ./pkg/a.C: value changed from 1 to 2\n" + one + "- ./pkg/a.F: changed from func to var\n", 0, ""},
+		{"", one + "- package example.com/test/c: added\n", 0, ""},
 		{"", two, 1, "not listed: package example.com/pkg/b\n"},
 		{"", "", 1, "not added: ./pkg/a.(*T).M\n"},
 		{"", removed + one, 1, "./pkg/a.Old"},
