@@ -25,7 +25,11 @@ func contents(s *snapshot.Snapshot) string {
 		for i := range pods {
 			namespaces[pods[i].Namespace] = true
 		}
-		parts = append(parts, fmt.Sprintf("%s in %s", counted(len(pods), "pod"), listed("namespace", slices.Sorted(maps.Keys(namespaces)))))
+		text := counted(len(pods), "pod")
+		if delete(namespaces, ""); len(namespaces) > 0 { // a pasted manifest may have none
+			text += " in " + listed("namespace", slices.Sorted(maps.Keys(namespaces)))
+		}
+		parts = append(parts, text)
 	}
 	if nodes := s.NodeNames(); len(nodes) > 0 {
 		parts = append(parts, listed("node", nodes))

@@ -134,10 +134,15 @@ func NewCmdExplain(streams genericiooptions.IOStreams) *cobra.Command {
 				return pod.execute(cmd, args)
 			}
 			if len(args) == 0 {
-				if shared.from != "" {
-					return pod.explainOnlyPod(cmd)
+				if shared.from == "" {
+					return cmd.Help()
 				}
-				return cmd.Help()
+				var err error
+				if args, err = pod.impliedSubject(cmd); err != nil {
+					return err
+				} else if len(args) == 0 {
+					return pod.execute(cmd, nil)
+				}
 			}
 			args = typedNames(args)
 			resource, _, ok := strings.Cut(args[0], "/")

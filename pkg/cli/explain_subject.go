@@ -4,9 +4,11 @@ import (
 	"context"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
+	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/collect"
@@ -15,23 +17,36 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// explainOnlyPod answers --from without a subject, which is clear only if the input has one pod and no node or NodePool.
-func (o *ExplainPodOptions) explainOnlyPod(cmd *cobra.Command) error {
+// fewPods is the most pods of an input that are all explained if none is named.
+const fewPods = 5
+
+// impliedSubject returns the arguments that --from without a subject stands for: a few pods, with or without the nodes that they run on,
+// or else the only NodePool or node.
+func (o *ExplainPodOptions) impliedSubject(cmd *cobra.Command) ([]string, error) {
 	if err := o.validate(); err != nil {
-		return err
+		return nil, err
 	}
 	s, err := o.open()
 	if err != nil {
-		return err
+		return nil, err
 	}
 	// A list that the input lacks is as good as an empty one.
 	pods, _ := s.Pods()
 	nodes, _ := s.Nodes()
 	pools, _ := diagnose.NodePools(s, diagnose.Options{})
-	if len(pods) != 1 || len(nodes)+len(s.ReadNodes())+len(pools) > 0 {
-		return errNoSubject(cmd, o.from, s)
+	otherNode := slices.ContainsFunc(nodes, func(n corev1.Node) bool {
+		return !slices.ContainsFunc(pods, func(p corev1.Pod) bool { return p.Spec.NodeName == n.Name })
+	})
+	switch {
+	case len(s.ReadNodes()) > 0: // a bundle of a node may be about the node or about a pod
+	case len(pods) > 0 && len(pods) <= fewPods && !otherNode && len(pools) == 0:
+		return nil, nil
+	case len(pods) == 0 && len(pools) == 1:
+		return []string{"nodepool/" + pools[0]}, nil
+	case len(pods)+len(pools) == 0 && len(nodes) == 1:
+		return []string{"node/" + nodes[0].Name}, nil
 	}
-	return o.execute(cmd, nil)
+	return nil, errNoSubject(cmd, o.from, s)
 }
 
 // findingHint is for a pod's name that is a finding code, a Kubernetes reason or an alert. It is nil for other names.

@@ -49,10 +49,17 @@ type Consumer struct {
 	Usage, Request string
 }
 
+const (
+	quantity = `[+-]?[0-9]+(?:\.[0-9]+)?(?:[KMGTPE]i|[eE][+-]?[0-9]+|[numkMGTPE])?`
+	// lastQuantity has two groups, of which one matches. At the end of a text, only 0 or a binary unit shows that it was not cut off.
+	lastQuantity = `(?:(` + quantity + `)(?:[.,;]?\s|[.,;]$)|(0|[0-9]+(?:\.[0-9]+)?[KMGTPE]i)$)`
+)
+
 var (
-	lowPattern       = regexp.MustCompile(`^The node was low on resource: ([A-Za-z][A-Za-z0-9./-]*)\.`)
-	thresholdPattern = regexp.MustCompile(`Threshold quantity: ([0-9A-Za-z.+-]+), available: ([0-9A-Za-z.+-]+)\.( |$)`)
-	consumerPattern  = regexp.MustCompile(`(Container|Pod) ([a-z0-9][a-z0-9.-]*) was using ([0-9A-Za-z.+-]+), (?:request is|which exceeds its request of) ([0-9A-Za-z.+-]+?)(?:, has larger consumption of [A-Za-z0-9./-]+)?\.(?: |$)`)
+	// People shorten these messages when they quote them, so only the words around the figures have to match.
+	lowPattern       = regexp.MustCompile(`^The node was low on resource: (?:([A-Za-z][A-Za-z0-9./-]*)\.|(memory|ephemeral-storage|inodes|pids)\b)`)
+	thresholdPattern = regexp.MustCompile(`(?i:Threshold(?: quantity)?):?\s+(` + quantity + `)[,;]?\s+(?i:available):?\s+` + lastQuantity)
+	consumerPattern  = regexp.MustCompile(`(Container|Pod) ([a-z0-9][a-z0-9.-]*) was using (` + quantity + `),?\s+(?:request is|which exceeds its request of) ` + lastQuantity)
 	conditionPattern = regexp.MustCompile(`^(?:Pod (?:was rejected: )?)?The node (?:had condition|was low on resource): \[([A-Za-z ]+)\]\.`)
 	emptyDirPattern  = regexp.MustCompile(`^Usage of EmptyDir volume "([^"]+)" exceeds the limit "([^"]+)"\.`)
 	podPattern       = regexp.MustCompile(`(?i)^pod ephemeral local storage usage exceeds the total limit of containers ([0-9A-Za-z+-]+(?:\.[0-9A-Za-z+-]+)?)\.?(?: |$)`)
@@ -91,12 +98,12 @@ func ParseMessage(text string) Message {
 		}
 	}
 	if m := lowPattern.FindStringSubmatch(text); m != nil {
-		out := Message{Kind: NodeLow, Resource: cmp.Or(formerResources[m[1]], m[1])}
+		out := Message{Kind: NodeLow, Resource: cmp.Or(formerResources[m[1]], m[1], m[2])}
 		if t := thresholdPattern.FindStringSubmatch(text); t != nil {
-			out.Threshold, out.Available = t[1], t[2]
+			out.Threshold, out.Available = t[1], t[2]+t[3]
 		}
 		for _, c := range consumerPattern.FindAllStringSubmatch(text, maxConsumers) {
-			out.Consumers = append(out.Consumers, Consumer{Pod: c[1] == "Pod", Name: c[2], Usage: c[3], Request: c[4]})
+			out.Consumers = append(out.Consumers, Consumer{Pod: c[1] == "Pod", Name: c[2], Usage: c[3], Request: c[4] + c[5]})
 		}
 		return out
 	}

@@ -98,7 +98,12 @@ func isWhole(s *snapshot.Snapshot) bool {
 // blocks between two wrappers stay together.
 func (p *paste) sort(blocks []unwrap.Block) {
 	var run []unwrap.Block
+	inMessage := false
 	for _, b := range blocks {
+		if inMessage = inMessage && b.Continues && fragment.ContinuesMessage(b.Text); inMessage {
+			p.lines = append(p.lines, string(b.Text))
+			continue
+		}
 		taken := !b.Prose && p.takeYAML(b)
 		if taken || !b.Continues {
 			p.takeText(run)
@@ -108,7 +113,7 @@ func (p *paste) sort(blocks []unwrap.Block) {
 			run = append(run, b)
 		}
 		if !taken && fragment.HasLines(string(b.Text)) && !snapshot.IsLog(b.Text) {
-			p.lines = append(p.lines, string(b.Text))
+			p.lines, inMessage = append(p.lines, string(b.Text)), true
 		}
 	}
 	p.takeText(run)

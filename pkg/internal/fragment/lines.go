@@ -13,13 +13,24 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/unwrap"
 )
 
+// figuresLine starts a further line of an eviction message that someone has broken at its sentences.
+const (
+	figuresLine    = `[ \t]*(?:Threshold|[Aa]vailable:|(?:Container|Pod) \S+ was using )`
+	furtherFigures = `(?:\n` + figuresLine + `.*){0,64}`
+)
+
+var startsWithFigures = lazyregexp.New(`\A` + figuresLine)
+
+// ContinuesMessage reports whether a text can be the rest of a message that [HasLines] found.
+func ContinuesMessage(text []byte) bool { return startsWithFigures().Match(text) }
+
 // messages are those of the kubelet and the scheduler that imply their reason. People quote them alone.
 var messages = []struct {
 	pattern lazyregexp.Regexp
 	reason  string
 	hints   []string
 }{
-	{lazyregexp.New(`The node was low on resource: [a-z-]+\..*|(?:Pod ephemeral local storage usage|Usage of EmptyDir volume "[^"]+") exceeds the .*`), "Evicted", []string{"low on resource", "exceeds the"}},
+	{lazyregexp.New(`The node was low on resource: (?:[a-z-]+\.|memory|ephemeral-storage|inodes|pids).*` + furtherFigures + `|(?:Pod ephemeral local storage usage|Usage of EmptyDir volume "[^"]+") exceeds the .*`), "Evicted", []string{"low on resource", "exceeds the"}},
 	{lazyregexp.New(`SMT Alignment Error: .*`), "SMTAlignmentError", []string{"SMT"}},
 	{lazyregexp.New(`Resources cannot be allocated with Topology locality`), "TopologyAffinityError", []string{"Topology"}},
 	{lazyregexp.New(`Node didn't have enough resource: (\S+), requested: .*`), "OutOf$1", []string{"enough resource"}},
@@ -57,7 +68,8 @@ func (s *Set) AddLines(text string) {
 	}
 	for _, m := range messages {
 		if at := m.pattern().FindStringSubmatchIndex(text); at != nil {
-			event := corev1.Event{Reason: string(m.pattern().ExpandString(nil, m.reason, text, at)), Message: strings.TrimRight(text[at[0]:at[1]], "*`\"' ")}
+			message := strings.Join(strings.Fields(text[at[0]:at[1]]), " ")
+			event := corev1.Event{Reason: string(m.pattern().ExpandString(nil, m.reason, text, at)), Message: strings.TrimRight(message, "*`\"' ")}
 			s.AddPod(podOfEvents(metav1.ObjectMeta{}, []corev1.Event{event}), nil)
 		}
 	}
