@@ -60,6 +60,7 @@ var gateStages = map[string][MaxMinor - OldestMinor + 1]stage{
 	"NodeSwap":                         {betaOn, betaOn, betaOn, betaOn, gaLocked, gaLocked, gaLocked, gaLocked, removed},
 	"QOSReserved":                      {alphaOff, alphaOff, alphaOff, alphaOff, alphaOff, alphaOff, alphaOff, alphaOff, alphaOff},
 	"DRANodeAllocatableResources":      {none, none, none, none, none, none, alphaOff, alphaOff, betaOn},
+	"HugepageAwareEviction":            {none, none, none, none, none, none, none, betaOn, betaOn},
 	"NodeMemoryReservationPolicy":      {none, none, none, none, none, none, none, none, alphaOff},
 	"WorkloadControlledSwap":           {none, none, none, none, none, none, none, none, alphaOff},
 

@@ -193,5 +193,8 @@ func Capacity(n *facts.Node, signal string) (int64, bool) {
 		return 0, false
 	}
 	q, ok := n.Object.Status.Capacity[name]
+	if huge, _ := excludedHugePages(n); signal == SignalMemory {
+		return max(q.Value()-huge, 0), ok
+	}
 	return q.Value(), ok
 }

@@ -3,7 +3,11 @@ package nodepressure
 
 import (
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc/kubeletconfig"
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
@@ -86,9 +90,30 @@ func MemorySignal(n *facts.Node) (Signal, bool) {
 	}{{"anon", anon}, {"file", file}, {"inactive_file", inactive}} {
 		s.Evidence = append(s.Evidence, n.FileEvidence(root.File("memory.stat"), kv.key, fmt.Sprint(kv.value), "whole node"))
 	}
+	if huge, because := excludedHugePages(n); huge > 0 {
+		s.Available, s.Capacity, s.Evidence = max(s.Available-huge, 0), max(s.Capacity-huge, 0), append(s.Evidence, because...)
+		s.Arithmetic = fmt.Sprintf("memory.available = %d − (anon %d + file %d − inactive_file %d) − huge pages %d = %d (kernel memory is not counted)",
+			total, anon, file, inactive, huge, s.Available)
+		return s, true
+	}
 	s.Arithmetic = fmt.Sprintf("memory.available = %d − (anon %d + file %d − inactive_file %d) = %d (kernel memory and huge pages are not counted)",
 		total, anon, file, inactive, s.Available)
 	return s, true
+}
+
+// excludedHugePages is the huge page capacity that the kubelet subtracts from memory.available, whether or not it is in use.
+func excludedHugePages(n *facts.Node) (bytes int64, because []report.Evidence) {
+	if n.Object == nil || !n.Gate("HugepageAwareEviction") {
+		return 0, nil
+	}
+	for _, name := range slices.Sorted(maps.Keys(n.Object.Status.Capacity)) {
+		if q := n.Object.Status.Capacity[name]; strings.HasPrefix(string(name), corev1.ResourceHugePagesPrefix) && q.Sign() > 0 {
+			const most = 1 << 60
+			bytes = min(bytes+min(q.Value(), most), most)
+			because = append(because, report.Evidence{Source: "api:nodes/" + n.Name, Field: "status.capacity." + string(name), Value: q.String(), Means: "not available to the kubelet's signal"})
+		}
+	}
+	return bytes, because
 }
 
 // allocatableSignal computes allocatableMemory.available: what the limit of all

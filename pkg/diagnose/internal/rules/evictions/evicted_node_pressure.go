@@ -93,6 +93,9 @@ func evictedFinding(c *facts.Pod, t nodepressure.Eviction) check.Finding {
 	addSignal(c.Node, &f, t)
 	f.Because = append(f.Because, noOOM(c)...)
 	f.Remedies = evictionRemedies(c.Node, t)
+	if disk, ok := freedSince(c.Node, t); ok {
+		disk.describe(c, t, &f)
+	}
 	if t.Resource == string(corev1.ResourceMemory) && len(t.Consumers) == 0 && t.Threshold != "" && signal != nodepressure.SignalAllocatable && alloc.QOSClass(c.Object, c.Rules) == corev1.PodQOSGuaranteed {
 		f.Remedies = []check.Remedy{{Summary: "Free memory on the node. A Guaranteed pod is evicted only because of other usage, such as system services.", Instead: []string{"To have other pods evicted first, raise the pod's priority.", "If the eviction threshold is higher than the node needs, lower it."}}}
 	}
@@ -117,15 +120,27 @@ func evictedFinding(c *facts.Pod, t nodepressure.Eviction) check.Finding {
 	if own, ok := ownDoing(t); ok {
 		f.Remedies = []check.Remedy{own}
 	}
-	if more, ok := requestUse(c, t); ok && (!t.Disk() || t.Filled() || t.Threshold == "" && wroteMuch(c, t)) {
-		others := slices.DeleteFunc(f.Remedies, func(r check.Remedy) bool { return !t.Disk() && len(r.Steps) == 0 && !r.Alternative })
-		f.Remedies = append([]check.Remedy{more}, others...)
-	}
+	f.Remedies = withRequest(c, t, f.Remedies)
 	if n := evictionCount(c); n > 1 && len(evictionsOfName(c)) > 1 {
 		f.Headline = check.Headline(fmt.Sprintf("evicted %d times: %s", n, f.Headline))
 	}
 	diagnosis.CountOtherFailures(c, &f)
 	return f
+}
+
+// withRequest adds the answer to why this pod was chosen: it was above its request. That leads unless other usage filled the disk,
+// where a request only has the kubelet evict another pod.
+func withRequest(c *facts.Pod, t nodepressure.Eviction, remedies []check.Remedy) []check.Remedy {
+	request, ok := requestUse(c, t)
+	switch {
+	case !ok:
+		return remedies
+	case !t.Disk():
+		remedies = slices.DeleteFunc(remedies, func(r check.Remedy) bool { return len(r.Steps) == 0 && !r.Alternative })
+	case !t.Filled() && (t.Threshold != "" || !wroteMuch(c, t)):
+		return append(remedies, diskRequestInstead(c, t)...)
+	}
+	return append([]check.Remedy{request}, remedies...)
 }
 
 // wroteMuch says whether the pod held so much of the disk that it matters. Old kubelets do not say how much was missing.
@@ -261,6 +276,9 @@ func evictionRemedies(n *facts.Node, t nodepressure.Eviction) []check.Remedy {
 	case onOwnImageDisk(n, nodepressure.FiredBy(n, t)):
 		return []check.Remedy{imageDiskRemedy(n)}
 	case t.Disk():
+		if disk, freed := freedSince(n, t); freed {
+			return []check.Remedy{disk.remedy()}
+		}
 		return []check.Remedy{diskRemedy(n, t.Resource == "inodes")}
 	}
 	if t.Resource == "pids" {

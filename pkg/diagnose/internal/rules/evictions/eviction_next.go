@@ -11,6 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/nodepressure"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -97,17 +98,7 @@ func evictionNextFinding(n *facts.Node, p nodepressure.Pressure, q evictionQueue
 		Summary: "Set requests close to actual usage. Pods above their requests are evicted first.",
 		Effect:  "The kubelet evicts one pod every 10s: first pods without stats (no running container), then pods above their request, then by lower priority, then by larger excess.",
 	}}
-	if own := newBarePod(n, pod); next.Exceeds() && own.OnlyContainerName() != "" {
-		name, sized := map[string]corev1.ResourceName{nodepressure.SignalMemory: corev1.ResourceMemory, nodepressure.SignalAllocatable: corev1.ResourceMemory, "nodefs.available": corev1.ResourceEphemeralStorage}[p.Name]
-		why := "Raise the request to match actual usage. Pods below their request are evicted last."
-		instead := ""
-		if name == corev1.ResourceMemory && mostOfNode(own, next.Usage) {
-			instead = limitInstead(own, own.OnlyContainerName())
-		}
-		if more, ok := requestOf(own, own.OnlyContainerName(), name, next.Usage, next.Usage, why); sized && ok {
-			f.Remedies = append([]check.Remedy{more.WithInstead(instead)}, f.Remedies...)
-		}
-	}
+	f.Remedies = append(requestOfNext(newBarePod(n, pod), p, next), f.Remedies...)
 	if nodepressure.ConditionOf(p.Name) == corev1.NodeDiskPressure && p.Met() {
 		f.Remedies = append([]check.Remedy{diskRemedy(n, p.Inodes())}, f.Remedies...)
 		if !p.Inodes() && onImageDisk(n, p) {
@@ -115,7 +106,7 @@ func evictionNextFinding(n *facts.Node, p nodepressure.Pressure, q evictionQueue
 			f.Remedies[0].Instead = []string{"Move the runtime's root directory to a larger disk."}
 		}
 	}
-	if holds, ok := diskBreakdownFigure(n); ok && p.Name == "nodefs.available" {
+	if holds, ok := diskBreakdownFigure(n); ok && resourceOf(p.Name) == string(corev1.ResourceEphemeralStorage) {
 		f.Figures = append(f.Figures, holds)
 	}
 	if p.Name == nodepressure.SignalPIDs {
@@ -134,6 +125,34 @@ func evictionNextFinding(n *facts.Node, p nodepressure.Pressure, q evictionQueue
 		f.Remedies[len(f.Remedies)-1].Summary = "Get one of the pod's containers running. A pod with no running container is evicted first, regardless of request and priority."
 	}
 	return f
+}
+
+// requestOfNext sizes the request of a pod that is next because it is above it. Once a disk is full, freeing it comes first.
+func requestOfNext(c *facts.Pod, p nodepressure.Pressure, next eviction.Candidate) []check.Remedy {
+	if !next.Exceeds() || len(c.Object.Spec.Containers) == 0 {
+		return nil
+	}
+	const why = "Raise requests.%s to cover the usage. Pods below their request are evicted last."
+	var r check.Remedy
+	var ok bool
+	switch k := c.Object.Spec.Containers[0]; {
+	case resourceOf(p.Name) == string(corev1.ResourceEphemeralStorage):
+		// The kubelet compares the pod's usage with the sum of its requests, so one container can request the excess.
+		used := min(next.Excess(), maxUsage) + min(k.Resources.Requests.StorageEphemeral().Value(), maxUsage)
+		if p.Met() {
+			return requestInstead(c, k.Name, used, "")
+		}
+		r, ok = requestOf(c, k.Name, corev1.ResourceEphemeralStorage, used, int64(memsize.WithHeadroom(uint64(max(used, 0)))), fmt.Sprintf(why, corev1.ResourceEphemeralStorage))
+	case nodepressure.ConditionOf(p.Name) == corev1.NodeMemoryPressure && c.OnlyContainerName() != "":
+		r, ok = requestOf(c, k.Name, corev1.ResourceMemory, next.Usage, next.Usage, fmt.Sprintf(why, corev1.ResourceMemory))
+		if mostOfNode(c, next.Usage) {
+			r = r.WithInstead(limitInstead(c, k.Name))
+		}
+	}
+	if !ok {
+		return nil
+	}
+	return []check.Remedy{r}
 }
 
 // mostMemory names the pod that uses most of the node's memory, if that is a quarter at least.

@@ -23,18 +23,52 @@ const repeatedEvictions = 3
 // maxUsage bounds the figures in an untrusted message.
 const maxUsage = 1 << 56
 
-// requestUse raises the request of the container that used the most above its usage at the eviction, which is a lower bound of its need.
-func requestUse(c *facts.Pod, t nodepressure.Eviction) (check.Remedy, bool) {
+// usageToRequest returns the container that used the most at an eviction, and what its request has to cover. That is 0 if it is
+// unknown, or if the resource cannot be requested.
+func usageToRequest(t nodepressure.Eviction) (k eviction.Consumer, used int64, whose string) {
 	name := corev1.ResourceName(t.Resource)
 	k, named := t.Largest()
 	usage, err := resource.ParseQuantity(k.Usage)
 	if requestable := name == corev1.ResourceMemory || name == corev1.ResourceEphemeralStorage; !named || err != nil || !requestable {
-		return check.Remedy{}, false
+		return k, 0, ""
 	}
-	used, whose := min(usage.Value(), maxUsage), "the container"
+	used, whose = min(usage.Value(), maxUsage), "the container"
 	if excess := othersExcess(t, k.Name); excess > 0 || k.Pod { // the kubelet ranks the pod as a whole
 		used, whose = used+excess, "the pod"
 	}
+	return k, used, whose
+}
+
+// diskRequestInstead is the request for a pod that did not fill the disk, as an alternative to freeing it.
+func diskRequestInstead(c *facts.Pod, t nodepressure.Eviction) []check.Remedy {
+	k, used, _ := usageToRequest(t)
+	plus := ""
+	if hasEmptyDir(c) {
+		plus = ", plus what its emptyDir holds"
+	}
+	return requestInstead(c, k.Name, used, plus)
+}
+
+// requestInstead requests ephemeral storage with headroom, and is empty if the container has that already. plus ends the sentence.
+func requestInstead(c *facts.Pod, container string, used int64, plus string) []check.Remedy {
+	const name = corev1.ResourceEphemeralStorage
+	k, _ := c.ContainerNamed(container)
+	want := memsize.Quantity(memsize.WithHeadroom(uint64(max(used, 0))))
+	if limit, ok := k.Resources.Limits[name]; ok && want.Cmp(limit) > 0 {
+		want = &limit
+	}
+	summary := fmt.Sprintf("To have other pods evicted first, set requests.%s of container %s to %s%s.", name, container, want, plus)
+	r, ok := requestOf(c, container, name, used, want.Value(), summary)
+	if r.Alternative = true; !ok {
+		return nil
+	}
+	return []check.Remedy{r}
+}
+
+// requestUse raises the request of the container that used the most above its usage at the eviction, which is a lower bound of its need.
+func requestUse(c *facts.Pod, t nodepressure.Eviction) (check.Remedy, bool) {
+	name := corev1.ResourceName(t.Resource)
+	k, used, whose := usageToRequest(t)
 	if used <= 0 {
 		return check.Remedy{}, false
 	}

@@ -31,9 +31,8 @@ func diskRemedy(n *facts.Node, inodes bool) check.Remedy {
 	}
 	if images, ok := imagesShare(n); ok && !inodes {
 		return check.Remedy{
-			Summary: fmt.Sprintf("Delete unused images. Images use %s of this disk.", check.Bytes(images)),
-			Instead: []string{"Use larger node disks."},
-			Steps:   nodefix.Shell(n, change.Modifies, "crictl rmi --prune").Irreversible("A deleted image has to be pulled again."),
+			Summary: fmt.Sprintf("Use larger node disks. Images use %s of this disk, and the kubelet deletes the unused ones before it evicts.", check.Bytes(images)),
+			Instead: []string{"Run fewer or smaller images on the node."},
 		}
 	}
 	noPodDominates := !ok || usageOutsidePods(n).bytes > used
@@ -80,6 +79,19 @@ func diskRemedy(n *facts.Node, inodes bool) check.Remedy {
 		Instead: []string{"Enlarge the node's disk."},
 		Steps:   diskUse(n, inodes),
 		Effect:  "The kubelet deletes unused images before it evicts. Pods below their requests.ephemeral-storage are evicted only after pods above theirs.",
+	}
+}
+
+// unguardedDiskRemedy is for a full disk without an eviction threshold. Only there has the kubelet not tried to delete unused images.
+func unguardedDiskRemedy(n *facts.Node, inodes bool) check.Remedy {
+	images, most := imagesShare(n)
+	if !most || inodes {
+		return diskRemedy(n, inodes)
+	}
+	return check.Remedy{
+		Summary: fmt.Sprintf("Delete unused images. Images use %s of this disk.", check.Bytes(images)),
+		Instead: []string{"Use larger node disks."},
+		Steps:   nodefix.Shell(n, change.Modifies, "crictl rmi --prune").Irreversible("A deleted image has to be pulled again."),
 	}
 }
 

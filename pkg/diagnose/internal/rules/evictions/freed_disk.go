@@ -1,0 +1,62 @@
+package evictions
+
+import (
+	"fmt"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/nodepressure"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// freedDisk is the kubelet's disk after an eviction, if so much has been deleted since that its present usage does not show what filled it.
+type freedDisk struct {
+	now   nodepressure.Signal
+	bytes uint64
+}
+
+func freedSince(n *facts.Node, t nodepressure.Eviction) (freedDisk, bool) {
+	then, err := resource.ParseQuantity(t.Available)
+	now, measured := nodepressure.Measured(n, "nodefs.available")
+	if t.Resource != string(corev1.ResourceEphemeralStorage) || err != nil || !measured || onOwnImageDisk(n, nodepressure.FiredBy(n, t)) {
+		return freedDisk{}, false
+	}
+	const noticeable = 20 // a twentieth of the disk
+	freed := now.Available - max(then.Value(), 0)
+	if freed <= now.Capacity/noticeable {
+		return freedDisk{}, false
+	}
+	// Files outside pods outlast an eviction, so they are still the better lead if they are more.
+	return freedDisk{now, uint64(freed)}, usageOutsidePods(n).bytes < uint64(freed)
+}
+
+// describe adds the size of the disk, and what the evicted pod may have had on it.
+func (d freedDisk) describe(c *facts.Pod, t nodepressure.Eviction, f *check.Finding) {
+	size := d.now.Amount(d.now.Capacity)
+	f.Figures = append(f.Figures, report.Figure{Name: "disk", Text: fmt.Sprintf("%s in all; %s were freed since, so its usage now does not show what filled it", size, check.Bytes(d.bytes))})
+	f.Because = check.Dedupe(append(f.Because, d.now.Evidence...))
+	arithmetic := fmt.Sprintf("%s available now − %s at the eviction = %s freed", d.now.Amount(d.now.Available), t.Amount(t.Available), check.Bytes(d.bytes))
+	if f.Arithmetic != "" {
+		arithmetic = f.Arithmetic + "; " + arithmetic
+	}
+	f.Arithmetic = arithmetic
+	r := d.remedy()
+	if hasEmptyDir(c) {
+		r.Summary += " The pod's emptyDir was on this disk, and may have held the freed space."
+		r.Instead = []string{"Replace the emptyDir with a persistent or generic ephemeral volume."}
+	} else if t.Filled() {
+		r.Instead = nil
+	}
+	f.Remedies = []check.Remedy{r}
+}
+
+func (d freedDisk) remedy() check.Remedy {
+	return check.Remedy{
+		Short: "use larger node disks", Summary: fmt.Sprintf("Use node disks larger than %s.", d.now.Amount(d.now.Capacity)),
+		Instead: []string{"Set limits.ephemeral-storage on the pods that write much, so that they cannot fill the disk."},
+		Effect:  "The kubelet deletes unused images before it evicts, and the files of a pod after it.",
+	}
+}
