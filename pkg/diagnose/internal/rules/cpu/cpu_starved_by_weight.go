@@ -3,6 +3,7 @@ package cpu
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
@@ -26,12 +27,29 @@ func init() { podRule(cpuStarvedByWeight, report.CPUStarvedByWeight) }
 // Where the pod shares a pool too small for it, that is cpu-shared-pool-crowded.
 func cpuStarvedByWeight(c *Pod) []check.Finding {
 	var out []check.Finding
-	for _, w := range c.Contended() {
-		if confidence, _ := c.judge(w); confidence != "" {
-			out = append(out, c.starvedFinding(w, confidence))
-		}
+	for _, s := range c.starvations() {
+		out = append(out, s.finding(""))
 	}
 	return out
+}
+
+// starvation is a container that is short of CPU because of its weight.
+type starvation struct {
+	container string
+	waited    float64
+	// finding takes the words that name the pod in the fix, " of shop/web", for a report about something else.
+	finding func(whose string) check.Finding
+}
+
+// starvations come from the sample, or else from the totals of the pod's cgroup.
+func (c *Pod) starvations() []starvation {
+	var out []starvation
+	for _, w := range c.Contended() {
+		if confidence, _ := c.judge(w); confidence != "" {
+			out = append(out, starvation{w.Name, w.waited, func(whose string) check.Finding { return c.starvedFinding(w, confidence, whose) }})
+		}
+	}
+	return append(out, c.starvedInEarlierRuns(out)...)
 }
 
 // starved says whether a container waits for CPUs that others use longer than for its
@@ -129,6 +147,9 @@ func (r weightLevel) claim(cpus float64) float64 {
 // wants is how many CPUs the container would have used at least: what it used,
 // and one more for the time in which a thread waited, up to its limit.
 func (w *Contention) wants() float64 {
+	if len(w.Levels) == 0 { // it has no cgroup now
+		return min(w.used+w.waited, cmp.Or(w.Resources.Limits.Cpu().AsApproximateFloat64(), math.Inf(1)))
+	}
 	if own := w.Own(); own.Limited() {
 		return min(w.used+w.waited, float64(own.Max.Quota)/float64(own.Max.Period))
 	}
@@ -151,7 +172,7 @@ func (w *Contention) besideQuota() string {
 	return "and is not throttled"
 }
 
-func (c *Pod) starvedFinding(w Contention, confidence report.Confidence) check.Finding {
+func (c *Pod) starvedFinding(w Contention, confidence report.Confidence, whose string) check.Finding {
 	summary := fmt.Sprintf("Container %s waits for a CPU %s of the time (%s), %s", w.Name, check.Percent(w.waited), w.window, w.besideQuota())
 	part, known := w.due()
 	if known && w.setKnown && part < 1 {
@@ -189,7 +210,7 @@ func (c *Pod) starvedFinding(w Contention, confidence report.Confidence) check.F
 	} else {
 		f.CapCause(confidence)
 	}
-	f.Remedies = c.starvedRemedies(w)
+	f.Remedies = c.starvedRemedies(w, whose)
 	if !w.sampled || !w.complete() {
 		c.Gaps.AddText("nodes/"+c.Node.Name+"/samples", "the usage or weight of some siblings was not read twice", "which siblings of "+w.Own().Label()+" use the CPUs, and how much", "two samples")
 	}
@@ -345,7 +366,7 @@ func (w *Contention) shareText() string {
 	return strings.Join(parts, "; ")
 }
 
-func (c *Pod) starvedRemedies(w Contention) []check.Remedy {
+func (c *Pod) starvedRemedies(w Contention, whose string) []check.Remedy {
 	var out []check.Remedy
 	for _, r := range w.rungs {
 		if r.idle {
@@ -356,7 +377,7 @@ func (c *Pod) starvedRemedies(w Contention) []check.Remedy {
 		}
 	}
 	if len(out) == 0 {
-		out = append(out, c.moreWeight(w))
+		out = append(out, c.moreWeight(w, whose))
 	}
 	return append(out, check.Remedy{
 		Alternative: true,
@@ -366,14 +387,14 @@ func (c *Pod) starvedRemedies(w Contention) []check.Remedy {
 }
 
 // moreWeight is the request that gives a container the weight for what it wants.
-func (c *Pod) moreWeight(w Contention) check.Remedy {
+func (c *Pod) moreWeight(w Contention, whose string) check.Remedy {
 	request := w.Resources.Requests.Cpu()
-	r := check.Remedy{Summary: "Raise requests.cpu of container " + w.Name + ". Its share of busy CPUs is proportional to the request."}
+	r := check.Remedy{Summary: "Raise requests.cpu of container " + w.Name + whose + ". Its share of busy CPUs is proportional to the request."}
 	if !w.usedKnown {
-		r.Summary += " No value is suggested, because its usage was not read."
+		r.Summary += " No value is suggested, because the container's demand was not measured."
 	} else if w.wants() > request.AsApproximateFloat64() {
 		want := cpulimit.Quantity(c.generousRequest(w))
-		r = fix.Change(c.Pod, w.Name, fmt.Sprintf("Raise requests.cpu to %s. Busy CPUs are shared in proportion to requests.", &want), corev1.ResourceList{corev1.ResourceCPU: want}, nil)
+		r = fix.Change(c.Pod, w.Name, fmt.Sprintf("Raise requests.cpu%s to %s. Busy CPUs are shared in proportion to requests.", whose, &want), corev1.ResourceList{corev1.ResourceCPU: want}, nil)
 	}
 	r.Effect = "The scheduler does not overcommit requests, so a request is available under contention."
 	r.Warn(report.CautionSideEffect, "Other pods get less CPU time while the node is busy.")

@@ -175,6 +175,9 @@ func (n *Node) shortOfCPU(t nodeTime, subject report.Subject, waits facts.Answer
 		left = "little"
 	}
 	out := finding(report.NodeCPUBusy, fmt.Sprintf("the node has %s idle CPU: %.1f of %.3g are in use", left, t.used, t.cpus), figures, n.lessOf(most))
+	if subject.Kind == "Node" {
+		n.addStarvedPods(&out[0])
+	}
 	if load, e, ok := n.HighLoad(); ok {
 		out[0].Figures, out[0].Because = append(out[0].Figures, load), append(out[0].Because, e)
 	}
@@ -211,7 +214,8 @@ func (n *Node) lessOf(most taker) check.Remedy {
 	case most.pod != nil && len(most.pod.Spec.Containers) > 0:
 		p := podOf(facts.NewUnreadPod(n.Node, most.pod))
 		busiest := most.pod.Spec.Containers[0]
-		if len(most.pod.Spec.Containers) == 1 && most.cpus > busiest.Resources.Requests.Cpu().AsApproximateFloat64() {
+		aboveRequest := len(most.pod.Spec.Containers) == 1 && most.cpus > busiest.Resources.Requests.Cpu().AsApproximateFloat64()
+		if aboveRequest && !n.outweighsWaitingPod(most.pod) {
 			amount := corev1.ResourceList{corev1.ResourceCPU: cpulimit.Quantity(most.cpus)}
 			r := fix.Change(p.Pod, busiest.Name, fmt.Sprintf("Raise requests.cpu of %s to its usage, so that the scheduler accounts for it.", strings.TrimPrefix(most.name, "pod ")), amount, nil)
 			return r.WithInstead("If that pod should use less, set a limit on its CPU.")

@@ -1,6 +1,7 @@
 package termination
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -34,26 +35,33 @@ func slowedStart(c *facts.Pod, findings []check.Finding) []check.Finding {
 		}) {
 			f.Figures = report.Figures(f.Figures).Without(report.FigureCPU)
 		}
-		throttling := throttlingFinding(findings, f.Subject)
-		if !stillStarting(c, c.Containers()[at], f, throttling) && throttling != nil {
-			slowedByCPU(c, c.Containers()[at], f, throttling)
+		shortage := cpuShortage(findings, f.Subject)
+		if !stillStarting(c, c.Containers()[at], f, shortage) && shortage != nil {
+			slowedByCPU(c, c.Containers()[at], f, shortage)
 		}
-		if check.Has(findings, report.NodeCPUBusy) && len(f.Remedies) > 0 {
+		if starved := shortage != nil && mostlyStarved(*shortage); !starved && check.Has(findings, report.NodeCPUBusy) && len(f.Remedies) > 0 {
 			f.Remedies[0].Summary += " The node is busy, so a higher requests.cpu may also help."
 		}
 	}
 	return findings
 }
 
-// throttlingFinding is the finding that a container waits for CPU time most of the time, nil if there is none.
-func throttlingFinding(findings []check.Finding, subject report.Subject) *check.Finding {
-	for i, f := range findings {
-		actionable := f.Severity != report.Info && len(f.Remedies) > 0
-		if f.Subject == subject && actionable && mostlyThrottled(f) {
-			return &findings[i]
+// cpuShortage is the finding that a container is short of CPU most of the time, because of its quota or else its weight. It is nil if
+// there is none.
+func cpuShortage(findings []check.Finding, subject report.Subject) *check.Finding {
+	for _, short := range []func(check.Finding) bool{mostlyThrottled, mostlyStarved} {
+		for i, f := range findings {
+			actionable := f.Severity != report.Info && len(f.Remedies) > 0
+			if f.Subject == subject && actionable && short(f) {
+				return &findings[i]
+			}
 		}
 	}
 	return nil
+}
+
+func mostlyStarved(f check.Finding) bool {
+	return f.Code == report.CPUStarvedByWeight && f.Confidence != report.Possible && f.Harm >= cputime.ShortShare
 }
 
 func mostlyThrottled(f check.Finding) bool {
@@ -65,22 +73,24 @@ func mostlyThrottled(f check.Finding) bool {
 
 // stillStarting rewrites the finding if the probe never passed and the container was CPU-bound meanwhile. An idle one waits for
 // something else, or listens elsewhere, and its log says which.
-func stillStarting(c *facts.Pod, k facts.Container, f *check.Finding, throttling *check.Finding) bool {
+func stillStarting(c *facts.Pod, k facts.Container, f *check.Finding, shortage *check.Finding) bool {
 	if f.Reason == exits.ReadinessProbeFailed {
 		return false
 	}
 	p, starting := exits.FailedStart(c, k, f.Code == report.ProbeFailing)
-	if !starting || (p.Slow() && throttling != nil) {
+	if !starting || (p.Slow() && shortage != nil) {
 		return false // more CPU ends the timeouts, whether or not it has started
 	}
 	busy, ok := cputime.BusyOf(c, k)
-	if !ok && throttling == nil {
+	if !ok && shortage == nil {
 		return false
 	}
 	if !ok {
-		busy = cputime.Busy{Text: "is " + check.HeadlineOf(*throttling)}
+		if busy.Text = check.HeadlineOf(*shortage); mostlyThrottled(*shortage) {
+			busy.Text = "is " + busy.Text
+		}
 	}
-	if limit := k.Resources.Limits.Cpu(); ok && throttling != nil && !limit.IsZero() {
+	if limit := k.Resources.Limits.Cpu(); ok && shortage != nil && mostlyThrottled(*shortage) && !limit.IsZero() {
 		busy.Text += ", at limits.cpu: " + limit.String()
 	}
 	allowed := facts.StartAllowance(&k.Container)
@@ -103,34 +113,65 @@ func stillStarting(c *facts.Pod, k facts.Container, f *check.Finding, throttling
 	default:
 		f.Headline = "is still starting, and its " + p.Name() + " is about to restart it"
 	}
-	if throttling != nil {
-		first = append(first, throttling.Remedies[0])
-		throttling.Remedies = slices.Concat(first[:1], throttling.Remedies) // one problem, with one fix
+	if shortage != nil {
+		first = append(first, shortage.Remedies[0])
+		shortage.Remedies = slices.Concat(first[:1], shortage.Remedies) // one problem, with one fix
 	}
 	f.Remedies = append(first, f.Remedies...)
 	return true
 }
 
-// slowedByCPU gives a probe that fails under heavy throttling the fix of the throttling.
-func slowedByCPU(c *facts.Pod, k facts.Container, f, throttling *check.Finding) {
+// slowedByCPU gives a probe that fails while its container is short of CPU the cause and the fix of that shortage.
+func slowedByCPU(c *facts.Pod, k facts.Container, f, shortage *check.Finding) {
 	p, _ := exits.FailedStart(c, k, f.Code == report.ProbeFailing)
 	if !p.MayLackCPU() {
 		return
 	}
-	first := slices.Clone(throttling.Remedies[:1])
+	first := slices.Clone(shortage.Remedies[:1])
+	if mostlyStarved(*shortage) {
+		if f.Code != report.ProbeFailing || p.Slow() || readinessTimedOut(c, k, f) {
+			starvedProbe(f, shortage)
+		}
+		return
+	}
 	if f.Reason != exits.ReadinessProbeFailed && p.Reason == exits.LivenessProbeFailed && p.ExecIsCostly() {
 		first = slices.Insert(first, 0, costlyProbe(c, k, f))
-		throttling.Remedies = slices.Concat(first[:1], throttling.Remedies) // one problem, with one fix
+		shortage.Remedies = slices.Concat(first[:1], shortage.Remedies) // one problem, with one fix
 	}
 	if f.Code == report.ProbeFailing {
-		if p.Slow() {
+		if p.Slow() || readinessTimedOut(c, k, f) {
 			f.Remedies = append(first, f.Remedies...)
 		}
 		return
 	}
 	f.Headline += " while CPU throttled"
-	f.Figures = slices.Insert(report.Figures(f.Figures).Without(report.FigureCPU, report.FigureUptime), 0, report.FigureCPU.Row(check.HeadlineOf(*throttling)))
+	f.Figures = slices.Insert(report.Figures(f.Figures).Without(report.FigureCPU, report.FigureUptime), 0, report.FigureCPU.Row(check.HeadlineOf(*shortage)))
 	f.Figures, f.Remedies = report.Figures(f.Figures).Top(report.MaxFigures), append(first, f.Remedies...)
+}
+
+// readinessTimedOut reports whether a finding is about a readiness probe whose last failure was a timeout.
+func readinessTimedOut(c *facts.Pod, k facts.Container, f *check.Finding) bool {
+	if f.Reason != exits.ReadinessProbeFailed || !k.Running() {
+		return false
+	}
+	events := probeEvents(c, k, f.Reason)
+	return len(events) > 0 && exits.ProbeFailure{Failed: &events[len(events)-1]}.Slow()
+}
+
+// starvedProbe rewrites the finding of a probe that fails because other containers take the CPUs.
+func starvedProbe(f, shortage *check.Finding) {
+	if f.Code != report.ProbeFailing {
+		f.Headline += " while the container waited for a CPU"
+	}
+	figures := []report.Figure{report.FigureCPU.Row(check.HeadlineOf(*shortage))}
+	if i := slices.IndexFunc(shortage.Figures, func(one report.Figure) bool { return one.Kind == report.FigureCause }); i >= 0 {
+		figures = append(figures, shortage.Figures[i])
+	}
+	others := report.Figures(f.Figures).Without(report.FigureCPU, report.FigureCause, report.FigureUptime, report.FigureMessage, report.FigureTimeout)
+	f.Figures = report.Figures(append(figures, others...)).Top(report.MaxFigures)
+	f.CapCause(check.Weaker(report.Likely, cmp.Or(shortage.CauseConfidence, report.Likely))) // the program may also hang
+	f.Because = check.Dedupe(append(f.Because, shortage.Because...))
+	f.ShortFix, f.Remedies = "raise the CPU request", slices.Concat(shortage.Remedies, f.Remedies)
 }
 
 // costlyProbe states that the probe's own command counts toward the CPU limit, and returns the fix that needs no more CPU.

@@ -1,0 +1,63 @@
+package cputime
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/noderes/kubectl-noderes/pkg/cgroup"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// Waited is how a container's runs spent their time, by the totals of the pod's cgroup.
+type Waited struct {
+	// Share is the part of the time in which a thread waited for a CPU that others used. Used is in CPUs.
+	Share, Used float64
+	Ran         time.Duration
+	Evidence    []report.Evidence
+	Arithmetic  string
+}
+
+// WaitedInAllRuns reports whether a container that has restarted spent most of its runs waiting for a CPU, and not for a quota. The pod's
+// cgroup outlives the runs, so the answer is the same in back-off as while the container runs.
+func WaitedInAllRuns(c *facts.Pod, k facts.Container) (Waited, bool) {
+	if c.GroupsErr != nil || c.Ended() || k.End() == nil {
+		return Waited{}, false
+	}
+	ran, known := secondsRun(c, k)
+	used, hasUsage := podShare(c, k, usedUsec)
+	waited, hasPressure := podShare(c, k, waitedUsec)
+	if !known || !hasUsage || !hasPressure {
+		return Waited{}, false
+	}
+	pod := c.Groups.Pod
+	var throttled uint64
+	if limited := !k.Resources.Limits.Cpu().IsZero() || Shared(c)[0].Limited(); limited {
+		// Pressure includes the wait for a quota. A quota that was reached shows in the usage, because a container's own counters are gone.
+		stat, _ := pod.CPUStat()
+		throttled, _ = stat.ThrottledUsec()
+		limit := k.Resources.Limits.Cpu().AsApproximateFloat64()
+		if nearLimit := limit > 0 && float64(used)/1e6/ran > limit/2; nearLimit {
+			return Waited{}, false
+		}
+	}
+	w := Waited{Share: min(float64(waited-min(waited, throttled))/1e6/ran, 1), Used: float64(used) / 1e6 / ran, Ran: time.Duration(min(ran, 1e9)) * time.Second}
+	w.Evidence = []report.Evidence{
+		c.FileEvidence(pod.File("cpu.pressure"), "some total", fmt.Sprint(waited), fmt.Sprintf("µs in which the pod waited for a CPU, without its other containers, in about %s of runs", w.Ran)),
+		c.FileEvidence(pod.File("cpu.stat"), "usage_usec", fmt.Sprint(used), "µs of CPU that it used in that time"),
+	}
+	w.Arithmetic = fmt.Sprintf("(%d µs waited − %d µs throttled) / %.0f s of runs = %.0f%%", waited, throttled, ran, 100*w.Share)
+	// A program with more threads than CPUs waits for itself, but then it also uses much.
+	return w, w.Share >= ShortShare && w.Used < w.Share
+}
+
+// ShortShare of its time is how long a container must wait for a CPU before that explains a probe that fails.
+const ShortShare = 0.5
+
+func waitedUsec(g cgroup.Group) (uint64, bool) {
+	p, err := g.Pressure("cpu")
+	if err != nil || p.Some == nil {
+		return 0, false
+	}
+	return min(p.Some.Total, 1<<62), true
+}

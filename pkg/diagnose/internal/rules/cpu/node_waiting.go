@@ -1,0 +1,138 @@
+package cpu
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	resourcehelper "k8s.io/component-helpers/resource"
+
+	"github.com/noderes/kubectl-noderes/pkg/cgroup"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// maxExamined bounds the pods of a busy node whose weights are compared with those of all their siblings.
+const maxExamined = 16
+
+// starvedContainer is a starvation in one of the node's pods.
+type starvedContainer struct {
+	pod *corev1.Pod
+	starvation
+}
+
+// cpuRequest is what decides a pod's weight, in millicores.
+func cpuRequest(pod *corev1.Pod) int64 {
+	requests := resourcehelper.PodRequests(pod, resourcehelper.PodResourcesOptions{})
+	return requests.Cpu().MilliValue()
+}
+
+// mayWait is false for a pod that has not started or has ended, or that was measured not to wait for a CPU.
+func (n *Node) mayWait(pod *corev1.Pod) bool {
+	started := pod.Status.Phase != corev1.PodPending || slices.ContainsFunc(facts.ContainersOf(pod), facts.Container.Running)
+	if !facts.Active(pod) || !started {
+		return false
+	}
+	if share, sampled := n.sampledWait(pod); sampled {
+		return share >= WaitingShare
+	}
+	group, read := n.podGroup(pod)
+	if !read || !inBackOff(pod) {
+		return true
+	}
+	pressure, err := group.Pressure("cpu")
+	used, counted := usedTotal(group)
+	return err != nil || pressure.Some == nil || !counted || pressure.Some.Total > used
+}
+
+func inBackOff(pod *corev1.Pod) bool {
+	return slices.ContainsFunc(facts.ContainersOf(pod), func(k facts.Container) bool { return !k.Init && !k.Running() && k.End() != nil })
+}
+
+// sampledWait is the part of the sample in which a pod waited for a CPU. A sample says nothing about a pod in back-off.
+func (n *Node) sampledWait(pod *corev1.Pod) (float64, bool) {
+	group, read := n.podGroup(pod)
+	if !read || inBackOff(pod) {
+		return 0, false
+	}
+	some, measured := n.GrowthOf(group, facts.PressureSome)
+	return some.Share(), measured
+}
+
+func (n *Node) podGroup(pod *corev1.Pod) (cgroup.Group, bool) {
+	if n.TreeErr != nil || n.Mode != cgroup.V2 {
+		return cgroup.Group{}, false
+	}
+	groups, err := n.Tree.Pod(pod)
+	return groups.Pod, err == nil
+}
+
+// waitingPods are the pods that may wait for a CPU, those with the lowest request first.
+func (n *Node) waitingPods() []*corev1.Pod {
+	var out []*corev1.Pod
+	for i := range n.Pods {
+		if n.mayWait(&n.Pods[i]) {
+			out = append(out, &n.Pods[i])
+		}
+	}
+	slices.SortStableFunc(out, func(a, b *corev1.Pod) int { return cmp.Compare(cpuRequest(a), cpuRequest(b)) })
+	return out
+}
+
+// starvedContainers are those that are short of CPU because of their weight. The lightest pod comes first, so that its fix takes
+// nothing from a lighter one.
+func (n *Node) starvedContainers() []starvedContainer {
+	var out []starvedContainer
+	read := slices.DeleteFunc(n.waitingPods(), func(pod *corev1.Pod) bool {
+		_, ok := n.podGroup(pod)
+		return !ok
+	})
+	for _, pod := range read[:min(len(read), maxExamined)] {
+		for _, s := range podOf(facts.NewPod(n.Node, pod)).starvations() {
+			out = append(out, starvedContainer{pod, s})
+		}
+	}
+	slices.SortStableFunc(out, func(a, b starvedContainer) int {
+		return cmp.Or(cmp.Compare(cpuRequest(a.pod), cpuRequest(b.pod)), cmp.Compare(b.waited, a.waited))
+	})
+	return out
+}
+
+// outweighsWaitingPod reports whether a higher request for a pod could take CPU time from a lighter one that waits already.
+func (n *Node) outweighsWaitingPod(pod *corev1.Pod) bool {
+	return slices.ContainsFunc(n.waitingPods(), func(other *corev1.Pod) bool { return cpuRequest(other) < cpuRequest(pod) })
+}
+
+// addStarvedPods names the pods that wait on a busy node, and makes the fix of the lightest one the node's.
+func (n *Node) addStarvedPods(f *check.Finding) {
+	const shown = 3
+	starved := n.starvedContainers()
+	if len(starved) == 0 {
+		return
+	}
+	var names []string
+	for i, s := range starved {
+		if !slices.ContainsFunc(starved[:i], func(earlier starvedContainer) bool { return earlier.pod == s.pod }) {
+			names = append(names, fmt.Sprintf("%s/%s (%.0f%% of the time)", s.pod.Namespace, s.pod.Name, 100*s.waited))
+		}
+	}
+	text := strings.Join(names[:min(len(names), shown)], ", ")
+	if len(names) > shown {
+		text += ", and others"
+	}
+	first := starved[0]
+	own := first.finding(" of " + first.pod.Namespace + "/" + first.pod.Name)
+	f.Figures = append(f.Figures, report.Figure{Name: "waiting", Text: text})
+	f.Because = check.Dedupe(append(f.Because, own.Because...))
+	// A lighter pod that is down, or that was not read, could not be judged.
+	unjudged := slices.ContainsFunc(n.waitingPods(), func(pod *corev1.Pod) bool {
+		_, sampled := n.sampledWait(pod)
+		return cpuRequest(pod) < cpuRequest(first.pod) && !sampled
+	})
+	if !unjudged {
+		f.Arithmetic, f.Remedies = own.Arithmetic, own.Remedies
+	}
+}
