@@ -54,7 +54,7 @@ LDFLAGS := -s -w -X $(CLI).version=$(VERSION) -X $(CLI).commit=$(COMMIT) -X $(CL
 ## demo: build the plugin and show answers from recordings
 demo:
 	@$(MAKE) --no-print-directory --silent build
-	@for question in 'explain deploy/checkout deploy/search --from demo/shop' 'verify deploy/checkout --from demo/shop-fixed' \
+	@for question in 'explain deploy/checkout deploy/search --from demo/shop' 'verify deploy/search --from demo/shop-fixed' \
 		'explain pod reject-topology --from demo' 'explain nodepool --from demo/karpenter'; do \
 		echo "\$$ kubectl noderes $$question" && $(BIN) $$question && echo || exit 1; \
 	done

@@ -30,9 +30,9 @@ func NewCmdDemo(streams genericiooptions.IOStreams) *cobra.Command {
 			# List the recordings and what each pod shows
 			kubectl noderes demo
 
-			# Explain an OOMKilled Deployment, and see that its fix worked
-			kubectl noderes explain deploy/checkout --from demo/shop
-			kubectl noderes verify deploy/checkout --from demo/shop-fixed`),
+			# Explain a CPU throttled Deployment, and see that its fix worked
+			kubectl noderes explain deploy/search --from demo/shop
+			kubectl noderes verify deploy/search --from demo/shop-fixed`),
 		Args:              cobra.NoArgs,
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -52,7 +52,7 @@ func (o *DemoOptions) Run(context.Context) error {
 	fmt.Fprintf(&b, "Examples (--from demo means demo/%s):\n", demo.Default)
 	for _, example := range []string{
 		"explain deploy/checkout --from demo/" + demo.Shop,
-		"verify deploy/checkout --from demo/" + demo.ShopFixed,
+		"verify deploy/search --from demo/" + demo.ShopFixed,
 		"explain pod shop/reject-topology --from demo",
 		"explain nodepool --from demo/" + demo.Clusters()[0].Name,
 		"plan --from demo/" + demo.Priced,

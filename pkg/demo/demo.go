@@ -50,7 +50,7 @@ type Pod struct {
 // Default is the name of the recording that is meant when none is named.
 const Default = "smt2"
 
-// Shop and ShopFixed are the names of one namespace before and after the fixes that the plugin printed for it.
+// Shop and ShopFixed are the names of one namespace before and after a heap cap and a higher CPU limit.
 const (
 	Shop      = "shop"
 	ShopFixed = "shop-fixed"

@@ -13,7 +13,7 @@ var namespaces = []Recording{
 	},
 	{
 		Name:  ShopFixed,
-		About: "the same namespace after the printed fixes were applied, with what verify then measured",
+		About: "the same namespace after a heap cap and a higher CPU limit, with what verify then measured",
 		Node:  "worker-1",
 		Deployments: []Deployment{
 			{"shop", "checkout", "fixed by a smaller heap, at the same limit"},

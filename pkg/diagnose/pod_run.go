@@ -149,6 +149,8 @@ func runClauses(r lastrun.Run) []string {
 	shape := r.Shape()
 	if shape.PerSecond > 0 && (killed || shape.Kind == report.ShapeGrowth) {
 		out = append(out, memsize.Rate(shape.PerSecond))
+	} else if r.KilledFarBelowLimit() && !r.Exact {
+		out = append(out, "highest sample "+memsize.Text(r.Peak))
 	} else {
 		out = append(out, "peak "+memsize.Text(r.Peak))
 	}
@@ -200,5 +202,5 @@ func offerRun(c *facts.Pod, d *check.Draft) {
 	if needed := (backOff + 2*lasted).Round(time.Minute); needed > DefaultWait {
 		flag += "=" + watch.Duration(needed)
 	}
-	d.Record = &report.RunOffer{Shows: d.RunShows, Command: command.Flags(flag).String()}
+	d.Record = &report.RunOffer{Shows: d.RunShows, Command: command.Flags(flag).String(), Decides: d.RunDecides}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -85,7 +86,7 @@ func testsLeak(t *testing.T, r report.Report) {
 	}
 }
 
-// advises checks that the answer names the options of the edit that cured, and that its command sets no variable.
+// advises checks that the answer names the options of the edit that cured, and that its command does not set that variable.
 func advises(t *testing.T, r report.Report, cured string) {
 	t.Helper()
 	remedies := r.Findings[r.LeadIndex()].Remedies
@@ -94,7 +95,9 @@ func advises(t *testing.T, r report.Report, cured string) {
 		options = append(options, s.Argument)
 	}
 	named, fix := strings.Join(options, " "), r.Answer.Fix
-	setsVariable := len(fix.Edits) > 0 && strings.Contains(string(fix.Edits[0].Patch), `"env"`)
+	setsVariable := len(fix.Edits) > 0 && slices.ContainsFunc(regexp.MustCompile(`name:([A-Z_]+) `).FindAllStringSubmatch(cured, -1), func(name []string) bool {
+		return strings.Contains(string(fix.Edits[0].Patch), `"`+name[1]+`"`)
+	})
 	if !strings.Contains(cured, "value:"+named+"]") || !strings.Contains(fmt.Sprint(fix.Steps, fix.Instead), named) || setsVariable {
 		t.Errorf("advice %q in %+v, but the cure was %s", named, fix, cured)
 	}

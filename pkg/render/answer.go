@@ -142,7 +142,9 @@ func (p *page) answerWith(r report.Report, others []report.Metadata, l layout) {
 	}
 	if l.noNotes {
 		a.Figures = slices.DeleteFunc(slices.Clone(a.Figures), isNote)
-		a.Record = nil
+		if a.Record != nil && !a.Record.Decides {
+			a.Record = nil
+		}
 	}
 	if l.noMaps || (r.Pool != nil && !l.poolMaps) { // all of them, because half a map misleads
 		a.Figures = slices.DeleteFunc(slices.Clone(a.Figures), isStrip)
@@ -159,6 +161,10 @@ func (p *page) answerWith(r report.Report, others []report.Metadata, l layout) {
 	listed := l.poolCauses && !a.Code.Has(report.Churn) && p.poolCauses(r)
 	if a.Fix != nil {
 		p.blank()
+		if a.Record != nil && a.Record.Decides {
+			p.runOffer(a.Record, l.terse)
+			a.Record = nil
+		}
 		p.fix(a)
 	}
 	if hidden := !l.poolCauses && r.Pool != nil; (listed || hidden) && a.Fix != nil {

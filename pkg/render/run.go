@@ -53,6 +53,9 @@ func (p *page) runOffer(o *report.RunOffer, terse bool) {
 	case o == nil:
 	case terse:
 		p.list("Record", []string{p.firstLine("add --wait to see "+o.Shows, 0)})
+	case o.Decides:
+		p.list("Record", []string{"The right fix depends on " + o.Shows + ". Record the next run:"})
+		p.command(o.Command)
 	default:
 		p.list("Record", []string{"To see " + o.Shows + ", record the next run:"})
 		p.command(o.Command)

@@ -180,6 +180,8 @@ type Finding struct {
 	ShortFix string `json:"-"`
 	// RunShows is what a recorded run would add to its cause or fix, see [RunOffer].
 	RunShows string `json:"-"`
+	// RunDecides is set if that run would choose between two fixes.
+	RunDecides bool `json:"-"`
 	// Summary is one sentence with the decisive numbers.
 	Summary string `json:"summary"`
 	// State is what happened in a word or two, where the words of its code say too much.

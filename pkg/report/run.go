@@ -57,6 +57,8 @@ type RunOffer struct {
 	// Shows is what the run would show, such as "the command line".
 	Shows   string `json:"shows"`
 	Command string `json:"command"`
+	// Decides is set if the run would choose between two fixes. The screen then offers it before the fix.
+	Decides bool `json:"decides,omitempty"`
 }
 
 // FigureRun is the kind of the figure that draws a [Run].

@@ -314,6 +314,8 @@ func (t *trial) awaitRetry(ctx context.Context) {
 	_ = t.await(ctx, 3*time.Minute, "", func(ctx context.Context) bool { // if it takes longer, the user asks anyway
 		status := appStatus(t.pod)
 		switch {
+		case !t.when.holds(status):
+			return false
 		case t.kind.isBatch():
 			j, err := t.lab.client.BatchV1().Jobs(namespace).Get(ctx, t.pod.Labels[batchv1.JobNameLabel], metav1.GetOptions{})
 			return err == nil && slices.ContainsFunc(j.Status.Conditions, func(c batchv1.JobCondition) bool { return c.Type == batchv1.JobFailed })

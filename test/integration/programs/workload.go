@@ -71,6 +71,7 @@ type incident struct {
 	readiness   *corev1.Probe
 	listens     bool // needs the pod network; the others use the node's, which starts faster
 
+	when      askedWhen
 	judge     judge // steady unless set
 	healthy   bool
 	unbounded bool // no limit cures it

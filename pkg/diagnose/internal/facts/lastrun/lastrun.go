@@ -41,6 +41,8 @@ type Run struct {
 	Own bool
 	// probed: the container is only ready once a probe has passed.
 	probed bool
+	// limit is the memory limit of its cgroup, or else of the pod spec. It is 0 for none.
+	limit uint64
 }
 
 // Of returns the run that says most about a container.
@@ -51,7 +53,8 @@ func Of(c *facts.Pod, k facts.Container) (Run, bool) {
 	}
 	var best Run
 	for i := range record.Runs {
-		r := Run{&record.Runs[i], record.Runs[i].PodUID == c.Object.UID, k.ReadinessProbe != nil || k.StartupProbe != nil}
+		r := Run{Run: &record.Runs[i], Own: record.Runs[i].PodUID == c.Object.UID, probed: k.ReadinessProbe != nil || k.StartupProbe != nil}
+		r.limit = cmp.Or(r.MemoryLimit, uint64(max(k.Resources.Limits.Memory().Value(), 0)))
 		sameName := r.Namespace == c.Object.Namespace && r.Container == k.Name
 		if sameName && (r.Own || ranInReplica(c, k, r)) && (best.Run == nil || r.rank() >= best.rank()) {
 			best = r

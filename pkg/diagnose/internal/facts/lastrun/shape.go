@@ -5,6 +5,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/internal/runs"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -22,6 +23,8 @@ type Shape struct {
 	Over time.Duration
 	// PerSecond is the rate of the rise in bytes.
 	PerSecond float64
+	// Unsampled marks a spike that came after the last sample. From is then that sample, and Over the time from it to the kill.
+	Unsampled bool
 	Because   []report.Evidence
 }
 
@@ -46,9 +49,37 @@ func (r Run) typical(from, to time.Duration) (most uint64) {
 	return most
 }
 
-// Shape compares the usage at some ages with the peak.
+// KilledFarBelowLimit reports whether the run was OOM-killed, although no recorded usage came near its limit.
+func (r Run) KilledFarBelowLimit() bool {
+	return r.End != nil && r.End.Reason == facts.ReasonOOMKilled && r.limit > 0 && r.Peak <= r.limit/4*3
+}
+
+// unsampledRise is the shape of such a run. Steady growth explains the kill only if it covers half of the way that was left.
+func (r Run) unsampledRise(sampled Shape) Shape {
+	gap := max(r.Lasted()-r.Age(r.Last()), time.Second)
+	switch {
+	case sampled.Kind == report.ShapeStartup:
+		return sampled
+	case sampled.Kind == report.ShapeGrowth && (r.Exact || sampled.PerSecond*gap.Seconds() >= float64(r.limit-r.Peak)/2):
+		return sampled
+	case r.Exact || len(r.Samples) < leastSamples: // with the kernel's peak, another limit must have caused the kill
+		return Shape{}
+	}
+	return r.explained(Shape{Kind: report.ShapeSpike, From: r.Last().Held, Over: gap, Unsampled: true})
+}
+
+// Shape judges the samples of a killed run against its limit, because the recorded peak may have missed the last rise.
 func (r Run) Shape() Shape {
-	const leastSamples, leastSpan = 4, 10 * time.Second
+	if r.KilledFarBelowLimit() {
+		return r.unsampledRise(r.sampledShape())
+	}
+	return r.sampledShape()
+}
+
+const leastSamples, leastSpan = 4, 10 * time.Second
+
+// sampledShape compares the usage at some ages with the peak.
+func (r Run) sampledShape() Shape {
 	begin, end := r.Age(r.Samples[0]), r.Age(r.Last())
 	if len(r.Samples) < leastSamples || r.Peak == 0 {
 		return Shape{}

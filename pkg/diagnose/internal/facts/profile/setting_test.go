@@ -61,6 +61,11 @@ func env(name, value string) edit {
 	return func(b *bundletest.Bundle) { b.Container("app").Env = []corev1.EnvVar{{Name: name, Value: value}} }
 }
 
+// noHigherLimit makes the node so small that a heap cap leads.
+func noHigherLimit(b *bundletest.Bundle) {
+	b.Nodes[0].Status.Allocatable = bundletest.Amounts("cpu", "2", "memory", "200Mi", "pods", "110")
+}
+
 // action is a fix in a few words: each setting with its source, then the kind of command.
 func action(fix *report.Fix) string {
 	var parts []string
@@ -90,7 +95,7 @@ func TestSettingIsEditedWhereItWasSeen(t *testing.T) {
 		"the file of another program":    {"Memcached", mounts("redis.conf", "maxmemory 1gb"), "set resources", ""},
 		"a start script's variable":      {"Varnish", env("VARNISH_SIZE", "1G"), "set env", "VARNISH_SIZE=96M"},
 		"a store in the args":            {"Varnish", args("malloc,1G", "@2:malloc,:malloc,1G"), "args: -s malloc,1G > -s malloc,96m; --type=json", `"value":"malloc,96m"`},
-		"a variable from a ConfigMap":    {"Kafka", all(envFrom("KAFKA_HEAP_OPTS", "-Dkey=hush -Xms1g -Xmx1g"), passes("java -Xms1g -Xmx1g kafka.Kafka")), "configMap: -Xms1g > -Xms112m; configMap: -Xmx1g > -Xmx112m; rollout restart", "key KAFKA_HEAP_OPTS"},
+		"a variable from a ConfigMap":    {"Kafka", all(envFrom("KAFKA_HEAP_OPTS", "-Dkey=hush -Xms1g -Xmx1g"), passes("java -Xms1g -Xmx1g kafka.Kafka"), noHigherLimit), "configMap: -Xms1g > -Xms112m; configMap: -Xmx1g > -Xmx112m; rollout restart", "key KAFKA_HEAP_OPTS"},
 		"a cache that evicts":            {"Redis", mounts("redis.conf", "maxmemory-policy allkeys-lru\nmaxmemory 1gb"), "configMap: maxmemory 1gb > maxmemory 96mb; rollout restart", ""},
 		"a cap that would refuse writes": {"Redis", mounts("redis.conf", "maxmemory 1gb"), "set resources", "rejects writes"},
 		"a queue without a cap":          {"Mosquitto", mounts("mosquitto.conf", "max_queued_messages 0"), "configMap: max_queued_messages 0 > max_queued_messages 1000; rollout restart", "drops further messages"},

@@ -9,6 +9,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/profile"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 )
 
@@ -68,7 +69,7 @@ func Raise(c *facts.Pod, k facts.Container, podLevel bool, need Need) (check.Rem
 		switch want = node; {
 		case want <= limit:
 			return check.Remedy{Summary: fmt.Sprintf("%s all allocatable memory of %s.", larger, of)}, true
-		case want-limit < limit/5:
+		case !CanRaise(c, limit):
 			summary := fmt.Sprintf("%s almost all allocatable memory of %s.", larger, of)
 			if need.Why != "" {
 				summary += " " + check.Sentence(need.Why)
@@ -96,7 +97,16 @@ func Raise(c *facts.Pod, k facts.Container, podLevel bool, need Need) (check.Rem
 		r = fix.ChangePod(c, summary, amounts.Requests, amounts.Limits)
 	}
 	r.Guessed, r.Alternative = !measured, need.If != ""
+	if !podLevel {
+		warnOfDefaultHeap(&r, profile.Of(c, k), limit, Bytes(amounts.Limits))
+	}
 	return r, true
+}
+
+// CanRaise reports whether the node has room for a limit that is noticeably higher.
+func CanRaise(c *facts.Pod, limit uint64) bool {
+	node := Allocatable(c) &^ (fix.WholeSteps - 1)
+	return node == 0 || (node > limit && node-limit >= limit/5)
 }
 
 // forTemplate is [Resources] for the workload's template, which may have changed since the pod was created with the amounts now.

@@ -54,6 +54,8 @@ type cause struct {
 	remedies   []check.Remedy
 	// runShows is what a recorded run would settle.
 	runShows string
+	// runDecides is set if the fix depends on that.
+	runDecides bool
 }
 
 // provenIf is the confidence in a cause that the evidence fits, and for which it may exclude the others.
@@ -125,7 +127,7 @@ func (why cause) describe(f *check.Finding) {
 	}
 	f.Because = check.Dedupe(append(f.Because, why.because...))
 	f.Arithmetic = strings.Trim(why.arithmetic+"; "+f.Arithmetic, "; ")
-	f.Remedies, f.RunShows = why.remedies, why.runShows
+	f.Remedies, f.RunShows, f.RunDecides = why.remedies, why.runShows, why.runDecides
 }
 
 // fullAtKill describes a kill at a container's or a pod's limit.

@@ -7,28 +7,32 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/profile"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/setting"
 	"github.com/noderes/kubectl-noderes/pkg/internal/program"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// liveDataMayFit reports whether any evidence supports a heap cap. A cap is a bet that the live data fit, and a program that loses it
-// fails at every start. A heap that is sized in advance fills the limit whatever is live, and a long run shows that the start needs less.
-func (u full) liveDataMayFit(heap uint64) bool {
+// capLeads reports whether a lower heap may be the first fix. A cap is a bet that the live data fit, and a program that loses it fails
+// at every start. Neither -Xms nor a long run says how much is live.
+func (u full) capLeads(heap, capped uint64) bool {
+	maximum := uint64(u.Owner().Memory.Maximum)
+	aboveDocumentedMaximum := maximum > 0 && heap > maximum
+	return u.liveDataFit(capped) || aboveDocumentedMaximum || !memsize.CanRaise(u.Pod, u.limit)
+}
+
+// liveDataFit reports whether the data show that a program works with a heap of this size: its recorded run served with less, or it is
+// a Go program, whose limit is soft, and GOGC explains the garbage.
+func (u full) liveDataFit(heap uint64) bool {
+	flatBelow := u.shape.Kind == report.ShapeSpike && !u.shape.Unsampled && u.shape.From <= heap
+	return u.collectsLazily() || (flatBelow && !u.finishes() && !u.shortRun())
+}
+
+// servedLong reports whether a server worked within its limit for long after its start.
+func (u full) servedLong() bool {
 	const long = 10 * time.Minute
-	size, _ := u.Flag(program.HeapInitial)
-	percent, _ := u.Flag(program.HeapInitialPercent)
-	if size.Bytes > heap || percent.Number/100*float64(u.limit) > float64(heap) {
-		return true
-	}
-	if u.collectsLazily() {
-		return true
-	}
 	if !u.killed && u.Container.Running() {
 		return u.Pod.At.Sub(u.Container.Status.State.Running.StartedAt.Time) >= long
 	}
-	servedBelowCap := u.shape.Kind == report.ShapeSpike && u.shape.From <= heap
-	return !u.finishes() && !u.neverReady() && (u.life >= long || servedBelowCap)
+	return !u.finishes() && !u.neverReady() && u.life >= long
 }
 
 // collectsLazily reports whether GOGC lets garbage fill the heap, whatever is live.
@@ -51,31 +55,24 @@ func (u full) warnOfCap(r *check.Remedy, heap uint64) {
 	r.Warn(report.CautionSideEffect, risk)
 }
 
-// pinHeap raises the limit, and keeps a heap that would follow it at its present size. It is false if that would gain nothing, or does
-// not fit the node.
-func (u full) pinHeap(heap profile.Heap) (check.Remedy, bool) {
+// keepHeap raises the limit, and keeps a heap that would follow it at its present size. It is false if the setting has no known value.
+func (u full) keepHeap(heap profile.Heap, raised uint64) (check.Remedy, bool) {
 	size := heap.Bytes &^ (memsize.Mi - 1)
-	raised, edit := memsize.LimitForHeap(u.Profile, size), memsize.SetHeap(u.Profile, heap, size)
-	node := memsize.Allocatable(u.Pod)
-	if tooLarge := node > 0 && raised > node; tooLarge || raised <= memsize.PresentLimit(u.Profile, u.limit) || !edit.HasValue() {
-		return check.Remedy{}, false
-	}
-	if !edit.Reliable() {
-		return u.raiseWithoutPin(raised, edit), true
-	}
 	goal := fmt.Sprintf("Raise limits.memory to %s and keep the heap at %s, which leaves room for off-heap memory.", memsize.Quantity(raised), memsize.Text(size))
+	edit, isPercentage := memsize.ScalePercentages(u.Profile, heap, u.limit, raised)
+	if isPercentage {
+		goal = fmt.Sprintf("Raise limits.memory to %s, and lower %s so that the heap stays at about %s.", memsize.Quantity(raised), heap.Flag.Name, memsize.Text(size))
+	} else {
+		edit = memsize.SetHeap(u.Profile, heap, size)
+	}
 	r := memsize.Apply(u.Profile, edit, goal, raised)
+	if !isPercentage && heap.Percent > 0 && !edit.Reliable() {
+		// An option that was not read may set a larger heap, which a fixed size would shrink.
+		r = u.raise(memsize.Need{Limit: raised, Why: "an option that was not read may set the heap size."})[0]
+		r.Summary = check.Sentences(r.Summary, "If none does, also "+edit.Clause()+", or the heap grows with the limit.")
+	}
 	r.Short = "raise the memory limit"
-	return r, true
-}
-
-// raiseWithoutPin raises only the limit. The heap seems to follow it, but an option that was not read may set a larger one, which the
-// pin would shrink.
-func (u full) raiseWithoutPin(limit uint64, pin setting.Edit) check.Remedy {
-	r := u.raise(memsize.Need{Limit: limit, Why: "an option that was not read may set the heap size."})[0]
-	r.Summary = check.Sentences(r.Summary, "If none does, also "+pin.Clause()+", or the heap grows with the limit.")
-	r.Short = "raise the memory limit"
-	return r
+	return r, edit.HasValue()
 }
 
 // raiseWithHeap raises the limit by a step, and with it a fixed heap that takes most of it. If that heap is what grows, the limit alone

@@ -1,6 +1,7 @@
 package memory
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -41,76 +42,106 @@ func heapTooLarge(u full) (cause, bool) {
 	if !u.heapFills() || (!unseen && !oversized) {
 		return cause{}, false
 	}
+	if unseen {
+		return u.unseenHeap(), true
+	}
+	why := cause{reason: reasonHeapExceedsLimit, shortFix: "fit the heap to the limit", because: append(slices.Clip(u.Because), heap.Flag.Evidence)}
+	left := "nothing"
+	if heap.Bytes < u.limit {
+		left = "only " + memsize.Text(u.limit-heap.Bytes)
+	}
+	why.text = fmt.Sprintf("%s allows a heap of %s, which leaves %s for off-heap memory", setting.Source(*heap.Flag), memsize.Text(heap.Bytes), left)
+	mayBeOverridden := heap.Percent > 0 && u.UnreadOptions()
+	why.confidence = provenIf(u.CommandLineRead && !mayBeOverridden)
+
+	// Someone may have changed the heap in the template since. A higher limit has to hold that, and a cap that was made stays.
 	present := memsize.PresentLimit(u.Profile, u.limit)
 	fits = u.HeapFor(present)
-	why := cause{reason: reasonHeapExceedsLimit, shortFix: "fit the heap to the limit", because: u.Because}
-	choice := memsize.Choice{Goal: fmt.Sprintf("Cap the heap at %s, which leaves the rest of the limit for off-heap memory.", memsize.Text(fits)), Leads: u.liveDataMayFit(fits), If: "If the app needs a larger heap"}
-	if unseen {
-		why.confidence, choice.Need = report.Likely, &memsize.Need{}
-		why.text = "Most likely -Xmx or MaxRAMPercentage lets the JVM outgrow the limit; its command line was not read"
-		s, _ := u.Memory()
-		switch size := s.FixedSize(); {
-		case size > fits && s.Flag == nil:
-			choice.Need = u.needOfHeap(size)
-			why.text = fmt.Sprintf("%s, which is too large for the limit; its command line was not read", s.Origin())
-		case s.ByNode():
-			choice.Need, why.text = nil, s.Origin()+"; its command line was not read"
-		}
-		heap = profile.Heap{}
-	} else {
-		why.because = append(slices.Clip(why.because), heap.Flag.Evidence)
-		why.text = fmt.Sprintf("%s allows a heap of %s, which leaves nothing for off-heap memory", setting.Source(*heap.Flag), memsize.Text(heap.Bytes))
-		if heap.Bytes < u.limit {
-			why.text = fmt.Sprintf("%s allows a heap of %s, which leaves only %s for off-heap memory", setting.Source(*heap.Flag), memsize.Text(heap.Bytes), memsize.Text(u.limit-heap.Bytes))
-		}
-		mayBeOverridden := heap.Percent > 0 && u.UnreadOptions()
-		why.confidence = provenIf(u.CommandLineRead && !mayBeOverridden)
-		// Someone may have changed the heap in the template since. A higher limit has to hold that, and a cap that was made stays.
-		edited, _ := u.Present().ConfiguredHeap(present)
-		if size := max(heap.Bytes, edited.Bytes); !heap.FollowsLimit() {
-			choice.Need, choice.If = u.needOfHeap(size), "If the app needs all "+memsize.Text(size)
-		}
-		choice.Leads = choice.Leads || (edited.Bytes < heap.Bytes && edited.Bytes <= fits+fits/10)
+	edited, _ := u.Present().ConfiguredHeap(present)
+	alreadyCapped := edited.Bytes < heap.Bytes && edited.Bytes <= fits+fits/10
+	choice := memsize.Choice{Leads: fits > 0 && (alreadyCapped || u.capLeads(heap.Bytes, fits))}
+	if !heap.FollowsLimit() {
+		size := max(heap.Bytes, edited.Bytes)
+		choice.Need, choice.If = u.needOfHeap(size), "If the app needs all "+memsize.Text(size)
+		return u.withHeapFix(why, heap, choice), true
 	}
-	limit := present
-	if fits == 0 { // the runtime alone needs the limit
-		limit = memsize.StepOn(u.Pod, u.limit)
-		if fits = u.HeapFor(limit); fits == 0 {
-			return cause{}, false
-		}
-		if fixedHeap := oversized && !heap.FollowsLimit(); fixedHeap && heap.Bytes <= fits {
-			why.shortFix, why.remedies = "raise the memory limit", u.raise(*choice.Need)
-			return why, true
-		}
+	raised, node := memsize.LimitForHeap(u.Profile, heap.Bytes&^(memsize.Mi-1)), memsize.Allocatable(u.Pod)
+	kept, hasValue := u.keepHeap(heap, raised)
+	if helps := raised > present && (node == 0 || raised <= node); choice.Leads || !helps || !hasValue {
+		return u.withHeapFix(why, heap, choice), true
 	}
-	why.arithmetic = fmt.Sprintf("limit %s − %s for %s = heap %s", memsize.Text(limit), memsize.Text(limit-fits), u.Runtime.OffHeap, memsize.Text(fits))
-	choice.Edit = memsize.SetHeap(u.Profile, heap, fits)
-	if limit > present {
-		goal := fmt.Sprintf("Raise limits.memory to %s and cap the heap at %s.", memsize.Quantity(limit), memsize.Text(fits))
-		why.remedies = []check.Remedy{memsize.Apply(u.Profile, choice.Edit, goal, limit)}
-		u.warnOfCap(&why.remedies[0], fits)
-		return why, true
+	why.arithmetic, why.remedies = u.limitArithmetic(heap.Bytes, raised), []check.Remedy{kept}
+	if fits > 0 {
+		why.remedies = append(why.remedies, memsize.SetHeap(u.Profile, heap, fits).Instead(memsize.StayAt(present)))
+		u.warnOfCap(&why.remedies[1], fits)
 	}
-	if oversized && heap.FollowsLimit() && !choice.Leads {
-		if pinned, ok := u.pinHeap(heap); ok {
-			why.remedies = []check.Remedy{pinned, choice.Edit.Instead(memsize.StayAt(present))}
-			u.warnOfCap(&why.remedies[1], fits)
-			return why, true
-		}
+	return why, true
+}
+
+// unseenHeap is the cause for a JVM whose command line was not read, and whose pod spec sets no heap.
+func (u full) unseenHeap() cause {
+	why := cause{reason: reasonHeapExceedsLimit, shortFix: "fit the heap to the limit", because: u.Because, confidence: report.Likely,
+		text: "Most likely -Xmx or MaxRAMPercentage lets the JVM outgrow the limit; its command line was not read"}
+	fits := u.HeapFor(memsize.PresentLimit(u.Profile, u.limit))
+	choice := memsize.Choice{Leads: u.capLeads(0, fits), Need: &memsize.Need{}, If: "If the app needs a larger heap"}
+	s, _ := u.Memory()
+	switch size := s.FixedSize(); {
+	case size > fits && s.Flag == nil:
+		choice.Need = u.needOfHeap(size)
+		why.text = fmt.Sprintf("%s, which is too large for the limit; its command line was not read", s.Origin())
+	case s.ByNode():
+		choice.Need, why.text = nil, s.Origin()+"; its command line was not read"
+	default:
+		why.runDecides = true // a size needs a higher limit, and a percentage has to be lowered too
 	}
-	if why.remedies = choice.Remedies(u.Profile); unseen && len(why.remedies) > 1 && choice.Need.Limit == 0 {
+	if why = u.withHeapFix(why, profile.Heap{}, choice); why.runDecides && !choice.Leads {
 		why.remedies[0].Warn(report.CautionPrecondition, "This does not help if the heap is a percentage of the limit.")
 	}
+	return why
+}
+
+// withHeapFix offers the higher limit of a choice and a heap that fits the present limit, in the order that the choice gives.
+func (u full) withHeapFix(why cause, heap profile.Heap, choice memsize.Choice) cause {
+	limit := memsize.PresentLimit(u.Profile, u.limit)
+	fits := u.HeapFor(limit)
+	choice.Goal = fmt.Sprintf("Cap the heap at %s, which leaves the rest of the limit for off-heap memory.", memsize.Text(fits))
+	if fits == 0 { // the runtime alone needs the limit
+		limit = memsize.StepOn(u.Pod, u.limit)
+		if fits = u.HeapFor(limit); choice.Need != nil || fits == 0 {
+			why.shortFix, why.remedies = "raise the memory limit", u.raise(*cmp.Or(choice.Need, &memsize.Need{}))
+			return why
+		}
+		goal := fmt.Sprintf("Raise limits.memory to %s and cap the heap at %s.", memsize.Quantity(limit), memsize.Text(fits))
+		why.remedies = []check.Remedy{memsize.Apply(u.Profile, memsize.SetHeap(u.Profile, heap, fits), goal, limit)}
+	} else {
+		choice.Edit = memsize.SetHeap(u.Profile, heap, fits)
+		why.remedies = choice.Remedies(u.Profile)
+	}
+	why.arithmetic = fmt.Sprintf("limit %s − %s for %s = heap %s", memsize.Text(limit), memsize.Text(limit-fits), u.Runtime.OffHeap, memsize.Text(fits))
 	capAt := len(why.remedies) - 1
 	if choice.Leads && choice.Edit.Reliable() {
 		capAt = 0
 	}
+	if capAt > 0 && heap.Bytes > 0 && choice.Need.Limit > heap.Bytes {
+		why.arithmetic = u.limitArithmetic(heap.Bytes, choice.Need.Limit) + "; " + why.arithmetic
+	}
 	u.warnOfCap(&why.remedies[capAt], fits)
-	return why, true
+	return why
 }
 
-// needOfHeap is the limit that holds a heap of a fixed size.
+func (u full) limitArithmetic(heap, limit uint64) string {
+	return fmt.Sprintf("heap %s + %s for %s = limit %s", memsize.Text(heap), memsize.Text(limit-heap), u.Runtime.OffHeap, memsize.Text(limit))
+}
+
+// needOfHeap is the limit that holds a heap of a fixed size. A ceiling far above the limit was not chosen for this container, and shows
+// no need, unless the JVM touches its whole heap at the start.
 func (u full) needOfHeap(heap uint64) *memsize.Need {
+	initial, _ := u.Flag(program.HeapInitial)
+	_, preTouch := u.Flag(program.PreTouch)
+	touchedAtStart := preTouch == profile.Set && memsize.LimitForHeap(u.Profile, initial.Bytes) > memsize.StepOn(u.Pod, u.limit)
+	if heap/2 > u.limit && !touchedAtStart {
+		return &memsize.Need{Why: fmt.Sprintf("a ceiling of %s does not show how much the program needs, so let verify measure it.", memsize.Text(heap))}
+	}
 	return &memsize.Need{Limit: memsize.LimitForHeap(u.Profile, heap), Why: fmt.Sprintf("that holds the heap of %s and off-heap memory.", memsize.Text(heap))}
 }
 
@@ -139,12 +170,7 @@ func offHeap(u full) (cause, bool) {
 	// A percentage or a computed size would grow with the limit, and an unread command line may set a larger heap than the pod spec.
 	mayBeOverridden := !u.CommandLineKnown() && heap.Flag.Source == profile.Env
 	if u.Runtime.Name == program.JVM && (heap.FollowsLimit() || mayBeOverridden) {
-		goal := fmt.Sprintf("Raise limits.memory to %s and keep the heap at %s.", memsize.Quantity(raised), memsize.Text(heap.Bytes&^(memsize.Mi-1)))
-		pin := memsize.SetHeap(u.Profile, heap, heap.Bytes)
-		why.remedies = []check.Remedy{memsize.Apply(u.Profile, pin, goal, raised)}
-		if heap.Percent > 0 && !pin.Reliable() {
-			why.remedies = []check.Remedy{u.raiseWithoutPin(raised, pin)}
-		}
+		why.remedies[0], _ = u.keepHeap(heap, raised)
 	}
 	why.remedies[0].Guessed = true
 	return why, true
@@ -165,7 +191,7 @@ func heapNotSeen(u full) (cause, bool) {
 		why.text = fmt.Sprintf("The heap's ceiling is unknown: %s held %s, so an option that was not seen may set it", u.name(), memsize.Text(u.Resident()))
 	}
 	var need memsize.Need
-	if s, _ := u.Memory(); byDefault.FollowsLimit() || !byDefault.OfApp {
+	if s, _ := u.Memory(); memsize.DefaultHeapFollows(u.Profile, u.limit, memsize.StepOn(u.Pod, u.limit)) {
 		need.Why = fmt.Sprintf("the heap grows with it, unless %s is set.", s.Label())
 	}
 	why.remedies = append(u.raise(need), memsize.FindHeap(u.Profile))
@@ -220,9 +246,9 @@ func goIgnoresLimit(u full) (cause, bool) {
 		why.text = fmt.Sprintf("%s delays garbage collection, and without GOMEMLIMIT Go ignores the limit", gc)
 	}
 	// A leak or growing live data look the same, unless the usage was measured or the program ran for long.
-	supported := !u.killed || u.sampled || u.shape.Kind != "" || u.liveDataMayFit(heap)
+	supported := !u.killed || u.sampled || u.shape.Kind != "" || u.liveDataFit(heap) || u.servedLong()
 	if !supported {
-		why.confidence = report.Possible
+		why.confidence, why.runDecides = report.Possible, true
 	}
 	choice := memsize.Choice{Edit: memsize.SetHeap(u.Profile, profile.Heap{}, heap), Leads: supported, Need: &memsize.Need{},
 		Goal: "Set GOMEMLIMIT, so that Go collects garbage before it reaches the limit.", If: "If the live heap is above " + memsize.Text(heap)}

@@ -62,6 +62,9 @@ func recordedGrowth(u full) (cause, bool) {
 func (u full) byShape(needs string) string {
 	switch s := u.shape; s.Kind {
 	case report.ShapeSpike:
+		if s.Unsampled {
+			return fmt.Sprintf("Most likely a spike: usage was %s at the last sample, and the rise to the limit was not sampled", memsize.Text(s.From))
+		}
 		return fmt.Sprintf("A spike: usage was flat at %s, and then reached the limit within %s", memsize.Text(s.From), check.Lasted(s.Over))
 	case report.ShapeLevel:
 		return fmt.Sprintf("%s: it stayed at the limit for %s before the kill", needs, check.Lasted(s.Over))

@@ -148,6 +148,10 @@ func TestCauses(t *testing.T) {
 			b.Nodes[0].Status.Capacity = bundletest.Amounts("cpu", "2", "memory", memory)
 		}
 	}
+	// No higher limit fits this node, so the cap leads.
+	noRoom := func(b *bundletest.Bundle) {
+		b.Nodes[0].Status.Allocatable = bundletest.Amounts("cpu", "2", "memory", "200Mi", "pods", "110")
+	}
 	const thrash = report.MemoryReclaimThrash
 	sameAdj := inKernelLog(`-998 ruby`, "974 ruby")
 	without := func(zero ...string) edit {
@@ -179,22 +183,23 @@ func TestCauses(t *testing.T) {
 	}{
 		"a JVM whose flags were not seen":                   {jvmInBackOff, nil, killed, "HeapExceedsLimit critical proven/likely", "768Mi, 768Mi"},
 		"nothing shows that a lower heap is enough":         {leakAfterKill, all(java("java"), env("JAVA_TOOL_OPTIONS", "-Xmx180m")), killed, "HeapExceedsLimit critical proven/proven", "304Mi, 192Mi"},
-		"nor that a lower percentage is":                    {leakAfterKill, all(runs(bundletest.Process{Name: "node", Command: "node", AnonMiB: 100}), env("NODE_OPTIONS", "--max-old-space-size-percentage=98")), killed, "HeapExceedsLimit critical proven/proven", "NODE_OPTIONS, --max-old-space-size=188, 320Mi, 192Mi"},
-		"a percentage sizes the heap in advance":            {leakAfterKill, all(java("java"), env("JAVA_TOOL_OPTIONS", "-XX:InitialRAMPercentage=95 -XX:MinRAMPercentage=95 -XX:MaxRAMPercentage=95")), killed, "HeapExceedsLimit critical proven/proven", "JAVA_TOOL_OPTIONS, -Xmx112m"},
+		"nor that a lower percentage is":                    {leakAfterKill, all(runs(bundletest.Process{Name: "node", Command: "node", AnonMiB: 100}), env("NODE_OPTIONS", "--max-old-space-size-percentage=98")), killed, "HeapExceedsLimit critical proven/proven", "NODE_OPTIONS, --max-old-space-size-percentage=59, 320Mi, 192Mi"},
+		"a percentage sizes the heap in advance":            {leakAfterKill, all(java("java"), env("JAVA_TOOL_OPTIONS", "-XX:InitialRAMPercentage=95 -XX:MinRAMPercentage=95 -XX:MaxRAMPercentage=95")), killed, "HeapExceedsLimit critical proven/proven", "JAVA_TOOL_OPTIONS, -XX:InitialRAMPercentage=60.0 -XX:MinRAMPercentage=60.0 -XX:MaxRAMPercentage=60.0, 304Mi, 192Mi"},
 		"a JVM that ignores its limit gets a higher one":    {leakAfterKill, all(java("java -XX:-UseContainerSupport"), nodeOf("4Gi")), killed, "JVMIgnoresLimit critical proven/proven", "_JAVA_OPTIONS, -Xmx456m, 768Mi, 192Mi"},
-		"but only a cap if its initial heap is larger":      {leakAfterKill, all(java("java -XX:-UseContainerSupport"), nodeOf("64Gi")), killed, "JVMIgnoresLimit critical proven/proven", "_JAVA_OPTIONS, -Xmx112m"},
-		"a percentage is pinned if no -Xmx is set":          {leakAfterKill, java("java -XX:MaxRAMPercentage=95 -XX:MinRAMPercentage=95"), killed, "HeapExceedsLimit critical proven/proven", "_JAVA_OPTIONS, -Xmx182m, 304Mi, 192Mi"},
-		"but not if envFrom may set one":                    {leakAfterKill, all(java("java -XX:MaxRAMPercentage=95 -XX:MinRAMPercentage=95"), envFrom), killed, "HeapExceedsLimit critical proven/likely", "304Mi, 192Mi"},
-		"nor is a percentage that fits":                     {leakAfterKill, all(java("java -XX:MinRAMPercentage=25"), steady, envFrom), killed, "OffHeap critical proven/likely", "624Mi, 192Mi"},
+		"but only a cap after a long run":                   {leakAfterKill, all(longRun, java("java -XX:-UseContainerSupport"), nodeOf("64Gi")), killed, "JVMIgnoresLimit critical proven/proven", "_JAVA_OPTIONS, -Xmx112m"},
+		"a percentage of the image is overridden":           {leakAfterKill, java("java -XX:MaxRAMPercentage=95 -XX:MinRAMPercentage=95"), killed, "HeapExceedsLimit critical proven/proven", "_JAVA_OPTIONS, -XX:MinRAMPercentage=60.0 -XX:MaxRAMPercentage=60.0, 304Mi, 192Mi"},
+		"a heap that is touched at the start":               {leakAfterKill, java("java -Xms900m -Xmx900m -XX:+AlwaysPreTouch"), killed, "HeapExceedsLimit critical proven/proven", "1504Mi, 192Mi"},
+		"by hand if envFrom may set the override":           {leakAfterKill, all(java("java -XX:MaxRAMPercentage=95 -XX:MinRAMPercentage=95"), envFrom), killed, "HeapExceedsLimit critical proven/likely", "304Mi, 192Mi, -XX:MinRAMPercentage=60.0, -XX:MaxRAMPercentage=60.0"},
+		"and for a percentage that fits":                    {leakAfterKill, all(java("java -XX:MinRAMPercentage=25"), steady, envFrom), killed, "OffHeap critical proven/likely", "624Mi, 192Mi, -XX:MinRAMPercentage=8.0"},
 		"a test of growth raises a fixed heap too":          {leakAfterKill, all(golang, env("GOMEMLIMIT", "160MiB")), killed, "UnboundedGrowth critical proven/likely", "GOMEMLIMIT, 640MiB, 768Mi, 192Mi"},
-		"the same JVM while it runs":                        {leakAfterKill, java("java -Xms512m -Xmx512m"), killed, "HeapExceedsLimit critical proven/proven", "_JAVA_OPTIONS, -Xms112m -Xmx112m"},
-		"the entrypoint beats the pod's variable":           {leakAfterKill, all(longRun, java("java -Xmx512m"), env("JAVA_TOOL_OPTIONS", "-Xmx64m")), killed, "HeapExceedsLimit critical proven/proven", "_JAVA_OPTIONS, -Xmx112m"},
-		"a variable that is in effect":                      {leakAfterKill, all(longRun, java("java"), env("JAVA_TOOL_OPTIONS", "-Xss512k -Xmx180m")), killed, "HeapExceedsLimit critical proven/proven", "JAVA_TOOL_OPTIONS, -Xss512k -Xmx112m"},
-		"a variable with redacted options is kept":          {leakAfterKill, all(longRun, java("java"), env("JAVA_TOOL_OPTIONS", "-Xmx180m ...")), killed, "HeapExceedsLimit critical proven/proven", "_JAVA_OPTIONS, -Xmx112m"},
+		"the same JVM while it runs":                        {leakAfterKill, java("java -Xms512m -Xmx512m"), killed, "HeapExceedsLimit critical proven/proven", "768Mi, 192Mi"},
+		"the entrypoint beats the pod's variable":           {leakAfterKill, all(noRoom, java("java -Xmx512m"), env("JAVA_TOOL_OPTIONS", "-Xmx64m")), killed, "HeapExceedsLimit critical proven/proven", "_JAVA_OPTIONS, -Xmx112m"},
+		"a variable that is in effect":                      {leakAfterKill, all(noRoom, java("java"), env("JAVA_TOOL_OPTIONS", "-Xss512k -Xmx180m")), killed, "HeapExceedsLimit critical proven/proven", "JAVA_TOOL_OPTIONS, -Xss512k -Xmx112m"},
+		"a variable with redacted options is kept":          {leakAfterKill, all(noRoom, java("java"), env("JAVA_TOOL_OPTIONS", "-Xmx180m ...")), killed, "HeapExceedsLimit critical proven/proven", "_JAVA_OPTIONS, -Xmx112m"},
 		"a script variable that was not seen passed on":     {leakAfterKill, all(java(""), env("JAVA_OPTS", "-Xmx180m")), killed, "HeapExceedsLimit critical proven/likely", "304Mi, 192Mi"},
-		"a percentage that a larger limit does not fix":     {leakAfterKill, all(longRun, java(""), env("JAVA_TOOL_OPTIONS", "-XX:MinRAMPercentage=95 -XX:MaxRAMPercentage=95")), killed, "HeapExceedsLimit critical proven/likely", "-Xms112m, -Xmx112m"},
-		"the image sets the override":                       {leakAfterKill, all(java("java -Xmx512m"), logs("Picked up _JAVA_OPTIONS: -Dkey=1")), killed, "HeapExceedsLimit critical proven/proven", "864Mi, 192Mi"},
-		"the image may set -Xms":                            {leakAfterKill, all(longRun, java("java -Xmx512m"), logs("Picked up JAVA_TOOL_OPTIONS: -Dkey=1")), killed, "HeapExceedsLimit critical proven/proven", "_JAVA_OPTIONS, -Xms112m -Xmx112m"},
+		"a percentage that a larger limit does not fix":     {leakAfterKill, all(longRun, java(""), env("JAVA_TOOL_OPTIONS", "-XX:MinRAMPercentage=95 -XX:MaxRAMPercentage=95")), killed, "HeapExceedsLimit critical proven/likely", "JAVA_TOOL_OPTIONS, -XX:MinRAMPercentage=60.0 -XX:MaxRAMPercentage=60.0, 304Mi, 192Mi"},
+		"the image sets the override":                       {leakAfterKill, all(java("java -Xmx512m"), logs("Picked up _JAVA_OPTIONS: -Dkey=1")), killed, "HeapExceedsLimit critical proven/proven", "768Mi, 192Mi"},
+		"the image may set -Xms":                            {leakAfterKill, all(noRoom, java("java -Xmx512m"), logs("Picked up JAVA_TOOL_OPTIONS: -Dkey=1")), killed, "HeapExceedsLimit critical proven/proven", "_JAVA_OPTIONS, -Xms112m -Xmx112m"},
 		"a buildpack would give a larger limit to the heap": {leakAfterKill, all(java("java"), steady, logs("Calculated JVM Memory Configuration: -Xmx64M", "Picked up JAVA_TOOL_OPTIONS: -Xmx64M")), killed, "OffHeap critical proven/likely", "_JAVA_OPTIONS, -Xmx64m, 576Mi, 192Mi"},
 		"a flag after the jar":                              {leakAfterKill, all(java("java -jar app.jar -Xmx512m"), args("-Xmx512m"), steady), killed, "OffHeap critical proven/likely", "768Mi, 192Mi"},
 		"Go whose envFrom may set GOMEMLIMIT":               {leakAfterKill, all(golang, steady, envFrom), killed, "GoIgnoresLimit critical proven/likely", "768Mi, 192Mi"},
@@ -203,8 +208,8 @@ func TestCauses(t *testing.T) {
 		"--workers of an unknown program":                   {largeStart, args("--workers=10"), killed, "ContainerLimit critical proven/likely", "512Mi, 512Mi"},
 		"a heap that fits":                                  {leakAfterKill, all(java("java -Xmx64m"), steady), killed, "OffHeap critical proven/likely", "576Mi, 192Mi"},
 		"a default heap is never pinned":                    {leakAfterKill, all(java("java"), steady), killed, "OffHeap critical proven/likely", "768Mi, 192Mi"},
-		"Node.js with a flag in the image":                  {leakAfterKill, all(longRun, runs(bundletest.Process{Name: "node", Command: "node --max-old-space-size=1024", AnonMiB: 100})), killed, "HeapExceedsLimit critical proven/proven", "--max-old-space-size=112"},
-		"Node.js with a percentage":                         {leakAfterKill, all(longRun, runs(bundletest.Process{Name: "node", Command: "node", AnonMiB: 100}), env("NODE_OPTIONS", "--max-old-space-size-percentage=98")), killed, "HeapExceedsLimit critical proven/proven", "NODE_OPTIONS, --max-old-space-size=112"},
+		"Node.js with a flag in the image":                  {leakAfterKill, all(noRoom, runs(bundletest.Process{Name: "node", Command: "node --max-old-space-size=1024", AnonMiB: 100})), killed, "HeapExceedsLimit critical proven/proven", "--max-old-space-size=112"},
+		"Node.js with a percentage":                         {leakAfterKill, all(noRoom, runs(bundletest.Process{Name: "node", Command: "node", AnonMiB: 100}), env("NODE_OPTIONS", "--max-old-space-size-percentage=98")), killed, "HeapExceedsLimit critical proven/proven", "NODE_OPTIONS, --max-old-space-size=112"},
 		"Go without GOMEMLIMIT":                             {leakAfterKill, all(golang, steady), killed, "GoIgnoresLimit critical proven/likely", "GOMEMLIMIT, 160MiB"},
 		"Go at startup":                                     {leakAfterKill, all(golang, steady, lived(3*time.Second)), killed, "ContainerLimit critical proven/likely", "768Mi, 192Mi"},
 		"Go above its GOMEMLIMIT":                           {leakAfterKill, all(golang, steady, env("GOMEMLIMIT", "160MiB")), killed, "LiveHeap critical proven/likely", "GOMEMLIMIT, 648MiB, 768Mi, 192Mi"},

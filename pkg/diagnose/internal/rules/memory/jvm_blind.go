@@ -111,10 +111,7 @@ func nodeMemory(c *facts.Pod) uint64 {
 	return 0
 }
 
-// initialHeapFraction is the default of InitialRAMFraction: a JVM starts with that part of the memory that it sees.
-const initialHeapFraction = 64
-
-// jvmIgnoresLimit caps the heap: such a JVM would also fill a higher limit. If nothing shows that its live data fit the present limit,
+// jvmIgnoresLimit caps the heap: such a JVM would also fill a higher limit. Unless it has served within the present limit,
 // the limit rises too.
 func jvmIgnoresLimit(u full) (cause, bool) {
 	b, ok := findBlindJVM(u.Pod, u.Container, u.limit)
@@ -131,8 +128,7 @@ func jvmIgnoresLimit(u full) (cause, bool) {
 	}
 	upgrade := check.Instead(fmt.Sprintf("To let the heap follow the limit, use %s.", newer))
 	capped := memsize.SetHeap(u.Profile, profile.Heap{}, heap)
-	sizedInAdvance := nodeMemory(u.Pod)/initialHeapFraction > heap
-	if raised := memsize.StepOn(u.Pod, u.limit); raised > u.limit && !sizedInAdvance && !u.liveDataMayFit(heap) {
+	if raised := memsize.StepOn(u.Pod, u.limit); !u.capLeads(0, heap) && !u.servedLong() {
 		larger := u.HeapFor(raised)
 		goal := fmt.Sprintf("Raise limits.memory to %s and cap the heap at %s. Without a cap, it would fill any limit.", memsize.Quantity(raised), memsize.Text(larger))
 		why.shortFix = "raise the limit, cap the heap"

@@ -204,7 +204,7 @@ func memoryPressureFamily() bundletest.Family {
 		{Name: "a Java machine whose heap is too large", On: bundletest.CachePod, Edit: after(heap(120<<20), func(b *bundletest.Bundle) {
 			b.Container("app").Env = []corev1.EnvVar{{Name: "JAVA_TOOL_OPTIONS", Value: "-Dpassword=hunter2 -Xmx100m"}}
 			b.Processes("app", bundletest.Process{Name: "java", Command: "java", AnonMiB: 120})
-		}), Want: []string{near}, Reason: reasonHeapExceedsLimit, CauseConfidence: report.Proven, Edits: []string{"env[_JAVA_OPTIONS].value=-Xmx64m"},
+		}), Want: []string{near}, Reason: reasonHeapExceedsLimit, CauseConfidence: report.Proven, Edits: []string{"limits.memory=176Mi"},
 			HasNot: details{Parts: []string{"hunter2"}}},
 
 		{Name: "a limit too small for its cache", On: bundletest.CachePod, Edit: thrashes, Want: []string{thrash}, Edits: []string{"limits.memory=512Mi"}, Reason: "FilesInUse",
