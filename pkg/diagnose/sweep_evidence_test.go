@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
+	"github.com/noderes/kubectl-noderes/pkg/internal/dryrun"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
@@ -202,6 +203,9 @@ func inputWasRead(s *snapshot.Snapshot, name report.CheckName) bool {
 		_, err = s.LimitRanges()
 	case report.CheckResourceQuotas:
 		_, err = s.ResourceQuotas()
+	case report.CheckAPIServer:
+		_, err := s.File(dryrun.File)
+		return err == nil
 	case report.CheckScheduler:
 		_, err = s.Nodes()
 	case report.CheckKubeletManagers:

@@ -1,0 +1,24 @@
+package diagnose
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
+)
+
+// The JVM is in back-off, and only its command line says whether its heap is a size or a percentage.
+func TestDecidingRunIsOfferedBeforeTheFix(t *testing.T) {
+	s := bundletest.OpenTestBundle(t, "testdata/cases/701-jvm-xmx-in-entrypoint/bundle.tar.gz")
+	r, err := Pod(s, "shop", "orders-5f96b984fc-b69rx", Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if a := r.Answer; a.Record == nil || !a.Record.Decides || len(a.Fix.Edits) == 0 {
+		t.Fatalf("offer %+v, fix %+v", a.Record, a.Fix)
+	}
+	screen := screenOf(t, r)
+	if before, _, _ := strings.Cut(screen, "\n  Fix "); !strings.Contains(before, "--wait") || strings.Count(screen, "--wait") != 1 {
+		t.Errorf("--wait must stand once, before the fix:\n%s", screen)
+	}
+}
