@@ -30,7 +30,7 @@ func warnOfDefaultHeap(r *check.Remedy, p *profile.Profile, limit, raised uint64
 	case p.Runtime.Name == program.NodeJS && raised/2 > nodeJSDefaultMost:
 		heap.Bytes = nodeJSDefaultMost
 		stays = fmt.Sprintf("The default heap of Node.js can stop at %s, whatever the limit.", Text(heap.Bytes))
-	case known && !DefaultHeapFollows(p, limit, raised):
+	case known && (heap.OfApp || p.CommandLineKnown()) && !DefaultHeapFollows(p, limit, raised):
 		stays = fmt.Sprintf("The default heap of %s does not grow with this limit.", Text(heap.Bytes))
 	default:
 		return
