@@ -17,6 +17,9 @@ const (
 
 	NamePrefix = debugpod.NamePrefix
 
+	// safeToEvict keeps Cluster Autoscaler from counting a pod without a controller as a blocker, which would restart its timer.
+	safeToEvict = "cluster-autoscaler.kubernetes.io/safe-to-evict"
+
 	managedBy = debugpod.ManagedBy
 	component = debugpod.Component
 	purpose   = "reads files of its node for kubectl noderes, and may be deleted at any time"

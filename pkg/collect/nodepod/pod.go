@@ -140,7 +140,7 @@ func Pod(o Options, r Run) *corev1.Pod {
 			Name:        name(r),
 			Namespace:   o.Namespace,
 			Labels:      map[string]string{ManagedBy: managedBy, Component: component, RunID: r.ID},
-			Annotations: map[string]string{Purpose: purpose},
+			Annotations: map[string]string{Purpose: purpose, safeToEvict: "true"},
 		},
 		Spec: corev1.PodSpec{
 			NodeName:                      r.Node,

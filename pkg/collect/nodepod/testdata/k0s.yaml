@@ -2,6 +2,7 @@ apiVersion: v1
 kind: Pod
 metadata:
   annotations:
+    cluster-autoscaler.kubernetes.io/safe-to-evict: "true"
     consul.hashicorp.com/connect-inject: "false"
     linkerd.io/inject: disabled
     noderes.dev/purpose: reads files of its node for kubectl noderes, and may be deleted
