@@ -18,6 +18,8 @@ import (
 const (
 	// attempts are those of one request, the first included.
 	attempts = 4
+	// invitedAttempts apply instead while the server answers with Retry-After. kubectl makes as many.
+	invitedAttempts = 11
 	// firstBackoff triples with each retry. It is short, because a kubelet that is down fails all attempts.
 	firstBackoff = 25 * time.Millisecond
 	// maxWait bounds a Retry-After.
@@ -81,6 +83,10 @@ func (c *Client) repeat(ctx context.Context, attempt func() ([]byte, time.Durati
 			return nil, err
 		}
 		data, wait, err := attempt()
+		limit := attempts
+		if wait >= 0 {
+			limit = invitedAttempts
+		}
 		var server *serverError
 		switch {
 		case errors.As(err, &server) && server.login == loginRejected && !relogged && !c.serverTime().IsZero():
@@ -91,7 +97,7 @@ func (c *Client) repeat(ctx context.Context, attempt func() ([]byte, time.Durati
 		case wait < 0 && isPassing(err):
 			wait, backoff = backoff, 3*backoff
 		}
-		if wait < 0 || n == attempts {
+		if wait < 0 || n >= limit {
 			return data, err
 		}
 		select {
@@ -124,9 +130,9 @@ func changesNothing(path string, query url.Values) bool {
 	return query.Has("dryRun") || strings.HasPrefix(path, "/apis/authorization.k8s.io/")
 }
 
-// retryAfter is the wait that an overloaded server asks for. It is negative for every other response.
+// retryAfter is the wait that a server asks for with 429 or any 5xx, as client-go reads it. It is negative for every other response.
 func retryAfter(resp *http.Response) time.Duration {
-	if resp.StatusCode != http.StatusTooManyRequests && resp.StatusCode != http.StatusServiceUnavailable {
+	if resp.StatusCode != http.StatusTooManyRequests && resp.StatusCode < http.StatusInternalServerError {
 		return -1
 	}
 	seconds, err := strconv.Atoi(resp.Header.Get("Retry-After"))
