@@ -65,6 +65,11 @@ func Rollout(action string, o Object) Steps {
 	return steps
 }
 
+// AwaitRollout waits for a workload's rollout. The step after it runs only if the rollout has finished.
+func AwaitRollout(o Object) Steps {
+	return Rollout("status", o).Flags("--timeout=10m").withLast(func(last *Step) { last.Gate = true })
+}
+
 // Plugin is another command of this plugin.
 func Plugin(args ...string) Steps { return Inspect("", append([]string{"noderes"}, args...)...) }
 

@@ -35,6 +35,17 @@ func (r HelmRelease) Upgrade(file string) Steps {
 	return steps.Pipe("helm", "upgrade", name, "CHART", "--version", cmp.Or(r.Version, "INSTALLED"), "-n", r.Namespace, "-f", "-", "-f", file)
 }
 
+// Preview shows what an upgrade would change in the manifest that runs. Both manifests hold Secrets, so they are piped and not saved.
+func (r HelmRelease) Preview(upgrade Steps) Steps {
+	running := []string{"helm", "get", "manifest", cmp.Or(r.Name, "RELEASE"), "-n", r.Namespace}
+	if r.Revision != "" {
+		running = append(running, "--revision", r.Revision)
+	}
+	return upgrade.Flags("--dry-run=server", "-o", "json").Pipe(Plugin("helm-diff")[0].Pipeline[0]...).withLast(func(last *Step) {
+		last.Effect, last.Prelude = Reads, running
+	})
+}
+
 // HelmUpgrade adds a file to a release's values. The last argument has no effect.
 //
 // Deprecated: Use [HelmRelease.Upgrade].

@@ -24,6 +24,10 @@ type Step struct {
 	// Guarded: if the first command fails, the next one reads a word that is no YAML mapping, and so fails too. A shell would run it
 	// with empty input. The form works in bash, zsh and PowerShell 7.
 	Guarded bool
+	// Prelude is a command whose output the last command of the pipeline reads first. If it fails, the others do not run.
+	Prelude []string
+	// Gate: the next step runs only if this one succeeds.
+	Gate bool
 	// Output is the file that the pipeline writes to, if any.
 	Output string
 	// Edits are what the step changes. A step that cannot be simulated has none.
@@ -121,12 +125,12 @@ func (s Steps) Confirmation() (confirm Steps) {
 }
 
 // destroys reports whether a command removes what no controller or manifest brings back: a machine, a volume or a Secret, or an object
-// whose cleanup it skips. A pod that is deleted gracefully is routine.
+// whose cleanup it skips. A pod or Job that is deleted gracefully is routine.
 func (s Step) destroys(e Edit) bool {
 	if len(s.Pipeline) == 0 || s.Effect != Deletes {
 		return false
 	}
-	routineDeletion := e.Type == TypeDelete && (e.Kind == "Pod" || e.Kind == "PodDisruptionBudget")
+	routineDeletion := e.Type == TypeDelete && slices.Contains([]string{"Pod", "Job", "PodDisruptionBudget"}, e.Kind)
 	return !routineDeletion || slices.Contains(s.Pipeline[0], "--force")
 }
 
@@ -203,7 +207,7 @@ func sameEdit(a, b Edit) bool {
 // String is the text to paste into a shell: a line for each step, and for each command of a pipeline.
 func (s Steps) String() string {
 	var lines []string
-	for _, step := range s {
+	for at, step := range s {
 		commands := make([]string, len(step.Pipeline))
 		for i, argv := range step.Pipeline {
 			commands[i] = Line(argv...)
@@ -211,9 +215,16 @@ func (s Steps) String() string {
 		if step.Guarded && len(commands) > 1 {
 			commands[0] = "(" + commands[0] + " || echo FAILED)"
 		}
+		if n := len(commands); len(step.Prelude) > 0 && n > 1 {
+			commands[0] = "(" + Line(step.Prelude...) + " &&\n" + commands[0]
+			commands[n-2] += ")"
+		}
 		line := strings.Join(commands, " |\n")
 		if step.Output != "" {
 			line += " > " + Quote(step.Output)
+		}
+		if step.Gate && s[at+1:].Runnable() {
+			line += " &&"
 		}
 		if len(commands) > 0 {
 			lines = append(lines, line)

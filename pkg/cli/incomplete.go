@@ -27,7 +27,9 @@ func (o *outputOptions) checkComplete(reports []report.Report, hasFinding bool) 
 // checkFailedReads is checkComplete for reads that the output has shown or not.
 func (o *outputOptions) checkFailedReads(reads []report.FailedRead, hasFinding, shown bool) error {
 	if o.failOn != "" && !hasFinding {
-		return incompleteError(reads)
+		if !o.ignoreForbidden || slices.ContainsFunc(reads, func(read report.FailedRead) bool { return !read.LacksPermission() }) {
+			return incompleteError(reads)
+		}
 	}
 	if o.warnTo != nil && !shown {
 		for _, line := range render.Incomplete(reads, false) {
@@ -35,6 +37,19 @@ func (o *outputOptions) checkFailedReads(reads []report.FailedRead, hasFinding, 
 		}
 	}
 	return nil
+}
+
+// withIgnored marks the reads that --ignore-forbidden accepts.
+func (o *outputOptions) withIgnored(reports []report.Report) []report.Report {
+	reports = slices.Clone(reports)
+	for i := range reports {
+		reads := slices.Clone(reports[i].Incomplete)
+		for j := range reads {
+			reads[j].Ignored = o.ignoreForbidden && reads[j].LacksPermission()
+		}
+		reports[i].Incomplete = reads
+	}
+	return reports
 }
 
 // incompleteError is nil without failed reads.

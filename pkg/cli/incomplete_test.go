@@ -35,11 +35,19 @@ func TestEveryFormatNamesAFailedRead(t *testing.T) {
 		if status, _, errs = runWithStatus(t, append(args, "--fail-on=warning")...); status != ExitError {
 			t.Errorf("%s with --fail-on: status %d\n%s", format, status, errs)
 		}
+		status, out, errs = runWithStatus(t, append(args, "--fail-on=warning", "--ignore-forbidden")...)
+		if status != ExitReport || !strings.Contains(out+errs, "list poddisruptionbudgets") || strings.Contains(out, "<error ") {
+			t.Errorf("%s with --ignore-forbidden: status %d\n%s%s", format, status, out, errs)
+		}
 	}
 	bundle := filepath.Join(t.TempDir(), "scan.tar.gz")
 	_, live, _ := runWithStatus(t, "scan", "--nodes", "--kubeconfig", config, "--save-bundle", bundle)
 	if _, stored, errs := runWithStatus(t, "scan", "--nodes", "--from", bundle); stored != live {
 		t.Errorf("live\n%s\nfrom the bundle\n%s%s", live, stored, errs)
+	}
+	failing := liveCluster(t, map[string]string{"/api/v1/nodes": answers["/api/v1/nodes"], budgets: "not a list"})
+	if status, _, errs := runWithStatus(t, "scan", "--nodes", "--fail-on=warning", "--ignore-forbidden", "--kubeconfig", failing); status != ExitError {
+		t.Errorf("--ignore-forbidden accepts another failure: status %d\n%s", status, errs)
 	}
 }
 

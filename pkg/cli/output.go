@@ -62,6 +62,8 @@ type outputOptions struct {
 	// scanned are the pods of a scan; nil where the reports name the namespaces that were asked about.
 	scanned  *workload.Selection
 	noBundle bool
+	// ignoreForbidden keeps reads that only lack a permission from failing the command.
+	ignoreForbidden bool
 	// calendar adds the calendar of disruption budgets to their table.
 	calendar bool
 	// warnTo is the command's standard error.
@@ -84,6 +86,8 @@ func (o *outputOptions) addReportFlags(cmd *cobra.Command) {
 
 func (o *outputOptions) addFailOnFlag(cmd *cobra.Command) {
 	cmd.PersistentFlags().StringVar(&o.failOn, "fail-on", "", "Exit with status 2 for a finding of at least this severity: critical, warning or info")
+	cmd.PersistentFlags().BoolVar(&o.ignoreForbidden, "ignore-forbidden", false, "With --fail-on, do not exit with 1 for reads that RBAC denies. The report still names them")
+	markGeneral(cmd.PersistentFlags(), outputFlags, "ignore-forbidden")
 	mustRegister(cmd, "fail-on", cobra.FixedCompletions(severityNames(), cobra.ShellCompDirectiveNoFileComp))
 }
 
@@ -200,7 +204,7 @@ func (o *outputOptions) reports(w io.Writer, reports []report.Report) error {
 	case formatValues:
 		return render.Values(w, reports)
 	case formatJUnit:
-		return render.JUnit(w, reports)
+		return render.JUnit(w, o.withIgnored(reports))
 	}
 	if len(reports) > 0 && reports[0].Kind == report.BudgetReport {
 		return render.BudgetAnswer(w, reports, o.calendar, o.style(w))

@@ -44,6 +44,7 @@ func NewCmdNoderes(streams genericiooptions.IOStreams) *cobra.Command {
 	cmd.AddCommand(
 		NewCmdExplain(streams),
 		NewCmdVerify(streams),
+		newCmdHelmDiff(streams),
 		NewCmdScan(streams),
 		NewCmdPlan(streams),
 		NewCmdBudgets(streams),

@@ -105,6 +105,7 @@ func (o *sourceOptions) read(ctx context.Context, want collect.Request) (*snapsh
 	}
 	if o.from == "" {
 		want.Bundle = o.saved != "" || o.cluster.output.holdsBundle()
+		want.Releases = len(o.values.args) > 0
 		want.KeepInterrupted = !want.Plan && o.saved == "" // a plan from a part of the cluster is of no use
 		s, failed, client, err := o.readLive(ctx, want)
 		if s = o.values.addTo(s); err == nil && !o.cluster.interrupted {

@@ -38,6 +38,8 @@ type Request struct {
 	// EarlierFailures also asks for the events and the history of its pods that are gone.
 	EarlierFailures bool
 	ObjectsOnly     bool
+	// Releases also asks for the other workloads of each Helm release, which a change of its values can reach.
+	Releases bool
 	// Census asks for what is wrong with many.
 	Census *Census
 	// NodeLabels asks for the nodes too that it matches, nil for none.
@@ -122,6 +124,8 @@ type collector struct {
 	managers []values.Source
 	// objectsOnly is that of the request.
 	objectsOnly bool
+	// readsReleases is Releases of the request.
+	readsReleases bool
 	// readsRemoval is set if the request reads what decides whether nodes go.
 	readsRemoval bool
 	// removed is closed when what decides whether nodes go has been read.
@@ -133,7 +137,7 @@ func newCollector(ctx context.Context, client *Client, want Request) *collector 
 		client: client, builder: snapshot.NewBuilder(), nodes: newNodeAccess(ctx, client, want), removed: make(chan struct{}), objectsOnly: want.ObjectsOnly,
 		lists: map[string]map[string]item{}, complete: map[string]bool{}, unbound: map[string]bool{}, holders: map[string]bool{}, failed: map[string]error{}, kubelets: map[string]bool{}, unmeasured: map[string]bool{}, counted: map[string][]byte{},
 	}
-	c.readsRemoval = want.Removal != NoRemoval
+	c.readsRemoval, c.readsReleases = want.Removal != NoRemoval, want.Releases
 	if want.Census != nil {
 		c.counting = &counting{want: *want.Census, on: map[string]bool{}, known: map[string]bool{}}
 	}

@@ -89,6 +89,7 @@ func (c *collector) owner(ctx context.Context, ref workload.Ref) {
 		var object metav1.PartialObjectMetadata
 		if json.Unmarshal(data, &object) == nil {
 			c.controllerOf(ctx, &object.ObjectMeta)
+			c.releaseOf(ctx, &object.ObjectMeta)
 		}
 	})
 }

@@ -169,3 +169,35 @@ func TestSequentialRoundTrips(t *testing.T) {
 		})
 	}
 }
+
+func TestRetriesWhatKubectlRetries(t *testing.T) {
+	s := newServer(t)
+	for _, code := range []int{http.StatusTooManyRequests, http.StatusInternalServerError, http.StatusServiceUnavailable} {
+		for failures, succeeds := range map[int32]bool{10: true, 11: false} {
+			synctest.Test(t, func(t *testing.T) {
+				var tries atomic.Int32
+				client := s.through(func(*http.Request) (*http.Response, error) {
+					if tries.Add(1) > failures {
+						return &http.Response{StatusCode: http.StatusOK, Body: http.NoBody}, nil
+					}
+					return &http.Response{StatusCode: code, Header: http.Header{"Retry-After": {"1"}}, Body: http.NoBody}, nil
+				})
+				if _, err := client.get(t.Context(), "/version", nil); (err == nil) != succeeds {
+					t.Errorf("%d times %d: %v", failures, code, err)
+				}
+			})
+		}
+	}
+}
+
+func TestDryRunKeepsWarningsAndAWebhooksOwnCode(t *testing.T) {
+	client := newServer(t).through(func(*http.Request) (*http.Response, error) {
+		return &http.Response{StatusCode: http.StatusUnauthorized, Header: http.Header{"Warning": {`299 - "above the budget"`}},
+			Body: io.NopCloser(strings.NewReader(`{"kind":"Status","message":"admission webhook \"caps\" denied the request: too large"}`))}, nil
+	})
+	pod := change.Pod("shop", "web-0")
+	log := NewTrials(client).Run(t.Context(), []dryrun.Request{{Target: dryrun.Command, Object: pod, Edits: change.MergePatch(pod, struct{}{}).Edits()}})
+	if got := log[0]; got.Verdict != dryrun.Denied || len(got.Warnings) != 1 || got.Warnings[0] != "above the budget" {
+		t.Errorf("%+v", got)
+	}
+}

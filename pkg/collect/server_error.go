@@ -143,7 +143,7 @@ func (c *Client) answerError(resp *http.Response, data []byte, proxied bool) err
 		return &serverError{what: "a gateway in front of the API server answered " + said, reason: snapshot.ReasonUnreadable, server: c.base.Redacted(), remedy: tryAgain, passing: true}
 	case !proxied && foreign:
 		return &serverError{what: "the server is not a Kubernetes API server: " + said, reason: snapshot.ReasonUnreadable, server: c.base.Redacted(), remedy: seeProxy, unsent: code < 500}
-	case code == http.StatusUnauthorized && (!proxied || ofAPI):
+	case code == http.StatusUnauthorized && (!proxied || ofAPI) && !isPolicyDenial(status.Message):
 		return &serverError{what: "the API server does not accept the credentials: " + said, reason: snapshot.ReasonForbidden, server: c.base.Redacted(),
 			remedy: seeCredentials, unsent: true, login: loginRejected}
 	case code < 200 || code > 299:

@@ -35,9 +35,10 @@ func NewTrials(client *Client) *Trials { return &Trials{client: client} }
 // Run sends the requests, in two round trips at most. Each gets a result.
 func (t *Trials) Run(ctx context.Context, requests []dryrun.Request) dryrun.Log {
 	commands := map[string]func() ([]byte, error){}
-	for _, r := range requests {
+	warnings := make([]warningLog, len(requests))
+	for i, r := range requests {
 		if r.Target == dryrun.Command {
-			commands[r.Key()] = sync.OnceValues(func() ([]byte, error) { return t.command(ctx, r) })
+			commands[r.Key()] = sync.OnceValues(func() ([]byte, error) { return t.command(warnings[i].listen(ctx), r) })
 		}
 	}
 	results := make(dryrun.Log, len(requests))
@@ -49,14 +50,14 @@ func (t *Trials) Run(ctx context.Context, requests []dryrun.Request) dryrun.Log 
 			var pod *dryrun.Pod
 			var err error
 			if r.Target == dryrun.NewPod {
-				pod, err = t.newPod(ctx, r, commands[command.Key()])
+				pod, err = t.newPod(warnings[i].listen(ctx), r, commands[command.Key()])
 			} else {
 				var data []byte
 				if data, err = commands[r.Key()](); err == nil && r.Object.Kind == "Pod" {
 					pod, err = admittedPod(data)
 				}
 			}
-			results[i] = dryrun.Result{Key: r.Key(), Target: r.Target, Object: r.Object, Pod: pod}
+			results[i] = dryrun.Result{Key: r.Key(), Target: r.Target, Object: r.Object, Pod: pod, Warnings: warnings[i]}
 			results[i].Verdict, results[i].Message = verdictOf(err)
 		})
 	}
@@ -206,6 +207,11 @@ func (c *Client) dryRun(ctx context.Context, method, path, contentType string, b
 // unauthorized matches the authorizer's sentence, and has the verb and the resource.
 var unauthorized = regexp.MustCompile(`User "[^"]*" cannot (\w+) resource "([^"]+)"`)
 
+// isPolicyDenial recognizes the denial of a webhook or a ValidatingAdmissionPolicy, which choose their own status code.
+func isPolicyDenial(message string) bool {
+	return strings.Contains(message, "denied the request") || strings.Contains(message, "denied request")
+}
+
 // verdictOf separates a denial by admission or validation from a request that did not get that far.
 func verdictOf(err error) (dryrun.Verdict, string) {
 	var status *statusError
@@ -218,7 +224,7 @@ func verdictOf(err error) (dryrun.Verdict, string) {
 	}
 	if read == nil && errors.As(err, &status) {
 		text := status.wholeMessage
-		byPolicy := strings.Contains(text, "denied the request") || strings.Contains(text, "denied request") // these choose their own code
+		byPolicy := isPolicyDenial(text)
 		rejected := slices.Contains([]int{http.StatusBadRequest, http.StatusForbidden, http.StatusUnprocessableEntity}, status.code)
 		if m := unauthorized.FindStringSubmatch(text); m != nil && !byPolicy {
 			return dryrun.Forbidden, m[1] + " " + m[2]

@@ -169,13 +169,24 @@ func latestRejections(s *snapshot.Snapshot, n *facts.Node, asked []workload.Ref)
 			}
 		}
 	}
+	typed := sync.OnceValue(func() facts.Workloads { return facts.ReadWorkloads(s) })
 	for i := range out {
-		if object, _, _ := objectOf(all[out[i].Of.Kind.Kind], out[i].Of); object != nil && object.Spec.Replicas != nil {
-			out[i].Wants = int64(*object.Spec.Replicas)
-			out[i].Has, _ = object.Count()
+		r := &out[i]
+		if object, _, _ := objectOf(all[r.Of.Kind.Kind], r.Of); object != nil && object.Spec.Replicas != nil {
+			r.Wants = int64(*object.Spec.Replicas)
+			r.Has, _ = object.Count()
 		}
+		r.Down = r.Wants > 0 && (r.Has == 0 || hasNoReadyPod(typed()[facts.ObjectOf(r.Of)]))
 	}
 	return slices.DeleteFunc(out, func(r lifecycle.Refusal) bool { return r.HasAllReplicas() && !r.SetLacksPods })
+}
+
+func hasNoReadyPod(o *facts.Workload) bool {
+	if o == nil {
+		return false
+	}
+	ready, known := o.ReadyPods()
+	return known && ready == 0
 }
 
 // countedDaemonSets are those whose status is up to date. An older controller writes none while its pods are rejected, so the zeros of

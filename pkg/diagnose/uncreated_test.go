@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose"
+	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -28,6 +29,9 @@ func TestNotCreated(t *testing.T) {
 	}{
 		{"refused", deployment, set, "", refused, time.Time{}, "ResourceQuota compute"},
 		{"refused, by the names alone", deployment, "", "", refused, time.Time{}, "ResourceQuota compute"},
+		{"one is available", strings.Replace(deployment, `"replicas":1`, `"observedGeneration":1,"replicas":1,"availableReplicas":1`, 1), set, "", refused, time.Time{}, "ResourceQuota compute"},
+		{"down: none is available", strings.Replace(deployment, `"replicas":1`, `"observedGeneration":1,"replicas":1`, 1), set, "", refused, time.Time{}, "ResourceQuota compute"},
+		{"down: none exists", strings.Replace(deployment, `"replicas":1`, `"observedGeneration":1`, 1), set, "", refused, time.Time{}, "ResourceQuota compute"},
 		{"created since, by an event", deployment, set, "", refused + "," + created, time.Time{}, ""},
 		{"created since, by a pod", deployment, set, pod, refused, time.Time{}, ""},
 		{"as many as are wanted", full, set, "", refused, time.Time{}, ""},
@@ -52,6 +56,9 @@ func TestNotCreated(t *testing.T) {
 		case c.want != "":
 			if a := reports[0].Answer; !strings.Contains(a.Headline, c.want) || a.Subject != "deployment shop/web" {
 				t.Errorf("%s: %+v", c.name, a)
+			}
+			if severity := reports[0].Findings[0].Severity; (severity == report.Critical) != strings.HasPrefix(c.name, "down") {
+				t.Errorf("%s: %s", c.name, severity)
 			}
 			web.Namespace = "shop"
 			other := &workload.NoPodsError{Workload: workload.Ref{Kind: workload.Job, Namespace: "shop", Name: "import"}}

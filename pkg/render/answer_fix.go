@@ -45,6 +45,7 @@ func (p *page) fix(a report.Answer) {
 	p.labelled(2, label, labelCells, p.palette.plain, summary)
 	p.changes(2, labelCells, f.Changes)
 	p.budgetResult(2, labelCells, *f)
+	p.labelled(2, UncheckedLabel, labelCells, p.palette.doubtful, UncheckedText(f.Check))
 	p.steps(StepsOf(*f))
 	p.labelled(2, "Warning", labelCells, p.palette.doubtful, strings.TrimSpace(f.Caution+" "+ForbiddenText(f.Check)))
 	if f.Check != nil && f.Check.Reason != report.NotSimulated && f.Check.Outcome != report.NotChecked {
@@ -52,7 +53,7 @@ func (p *page) fix(a report.Answer) {
 	} else if f.Check != nil && f.Check.ByServer() { // the footer has what was not checked
 		p.labelled(2, "Checked", labelCells, p.palette.plain, report.PassedText(f.Check.Passed))
 	}
-	if f.Check != nil && f.Check.OldPodsGoFirst && f.Undo != nil && f.Undo.Command != "" {
+	if f.Check != nil && f.Check.OldPodAdmitted && f.Undo != nil && f.Undo.Command != "" {
 		p.labelled(2, "Undo", labelCells, p.palette.plain, "Old pods are deleted first. If no new one starts, run:")
 		p.command(f.Undo.Command)
 	}
@@ -219,7 +220,7 @@ func fixInLines(f report.Fix) string {
 	for _, row := range ChangeRows(f.Changes) {
 		lines = append(lines, "Changes "+row.Field+": "+row.Values)
 	}
-	lines = append(lines, warning("", f.Caution))
+	lines = append(lines, warning("", f.Caution), UncheckedText(f.Check))
 	for _, step := range StepsOf(f) {
 		if step.Label != "" {
 			lines = append(lines, step.Label+": "+step.Text)

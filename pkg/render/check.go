@@ -43,3 +43,14 @@ func ForbiddenText(c *report.Check) string {
 	}
 	return "Your RBAC permissions do not allow this. It needs: " + strings.Join(c.Forbidden, ", ") + "."
 }
+
+// UncheckedLabel introduces [UncheckedText].
+const UncheckedLabel = "Risk"
+
+// UncheckedText comes before a command that takes a pod away without a dry run of its replacement. It is "" for any other.
+func UncheckedText(c *report.Check) string {
+	if c == nil {
+		return ""
+	}
+	return c.Unchecked
+}

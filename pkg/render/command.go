@@ -23,7 +23,7 @@ func commandLines(command string, width int) []string {
 			switch {
 			case line == "":
 				line = word
-			case width == 0, word == "|", lipgloss.Width(line)+1+lipgloss.Width(word)+more <= width:
+			case width == 0, isOperator(word), lipgloss.Width(line)+1+lipgloss.Width(word)+more <= width:
 				line += " " + word
 			default:
 				lines = append(lines, line+" \\")
@@ -58,8 +58,11 @@ func withValues(words []string, width int) (joined []string) {
 func isFlagAndValue(word, next string) bool {
 	isFlag := func(s string) bool { return len(s) > 1 && s[0] == '-' }
 	takesValue := isFlag(word) && !strings.Contains(word, "=")
-	return takesValue && !isFlag(next) && next != "|"
+	return takesValue && !isFlag(next) && !isOperator(next)
 }
+
+// isOperator reports whether a word ends a line whose command goes on in the next one.
+func isOperator(word string) bool { return word == "|" || word == "&&" }
 
 // commandWidth is the width at which commands are broken, 0 for none.
 func (s Style) commandWidth(indent int) int {

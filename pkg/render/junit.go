@@ -16,7 +16,11 @@ func JUnit(w io.Writer, reports []report.Report) error {
 	var b strings.Builder
 	b.WriteString(`<?xml version="1.0" encoding="UTF-8"?>` + "\n<testsuites name=\"kubectl noderes\">\n")
 	for _, r := range reports {
-		tests, unread := testsOf(r), Incomplete(r.Incomplete, true)
+		ignored := slices.DeleteFunc(slices.Clone(r.Incomplete), func(read report.FailedRead) bool { return !read.Ignored })
+		tests, unread := testsOf(r), Incomplete(slices.DeleteFunc(slices.Clone(r.Incomplete), func(read report.FailedRead) bool { return read.Ignored }), true)
+		for _, text := range Incomplete(ignored, true) {
+			tests = append(tests, testCase{name: "forbidden reads", skipped: text})
+		}
 		failures, skipped := 0, 0
 		for _, t := range tests {
 			if t.failure != "" {

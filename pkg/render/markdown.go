@@ -55,6 +55,7 @@ func markdownFix(b *strings.Builder, a report.Answer) {
 	fence(b, "text", strings.Join(changeLines(WeekChanges(f.Week), 0), "\n"))
 	fence(b, "yaml", escapeLines(ResultYAML(*f)))
 	labelled("Warning", f.Caution)
+	labelled(UncheckedLabel, UncheckedText(f.Check))
 	for _, step := range StepsOf(*f) {
 		labelled(step.Label, step.Text)
 		var lines []string

@@ -12,7 +12,7 @@ type CheckName string
 const (
 	// CheckAPIServer is a dry run of the pod, which passes every admission policy and webhook.
 	CheckAPIServer CheckName = "apiServer"
-	// CheckAdmissionPolicies is a dry run that only a ResourceQuota denied, because the old pod still counts.
+	// CheckAdmissionPolicies is a dry run that only a ResourceQuota denied, with figures that show that the pod fits once the old one is gone.
 	CheckAdmissionPolicies CheckName = "admissionPolicies"
 	CheckLimitRanges       CheckName = "limitRanges"
 	CheckResourceQuotas    CheckName = "resourceQuotas"
@@ -23,8 +23,8 @@ const (
 )
 
 var checkTexts = map[CheckName]string{
-	CheckAPIServer:         "the API server's dry run",
-	CheckAdmissionPolicies: "admission policies in a dry run",
+	CheckAPIServer:         "the API server's dry run as your user",
+	CheckAdmissionPolicies: "admission policies in a dry run as your user",
 	CheckLimitRanges:       "LimitRanges",
 	CheckResourceQuotas:    "ResourceQuotas",
 	CheckScheduler:         "the scheduler's node filters",

@@ -14,6 +14,8 @@ type FailedRead struct {
 	Error string `json:"error,omitempty"`
 	// Nodes are those for which the request failed, if it is about a node.
 	Nodes []string `json:"nodes,omitempty"`
+	// Ignored is set for a format with test results, if the user has accepted that a permission is missing.
+	Ignored bool `json:"-"`
 }
 
 // LacksPermission reports whether the read only needs an RBAC permission, which Request names.

@@ -340,6 +340,10 @@ type Check struct {
 	HourlyCost *float64 `json:"hourlyCost,omitempty"`
 	// OldPodsGoFirst is set if running pods are deleted before their replacements are admitted, so that a denial is an outage.
 	OldPodsGoFirst bool `json:"oldPodsGoFirst,omitempty"`
+	// OldPodAdmitted is set with OldPodsGoFirst if a dry run admitted the unchanged pod, so that the undo can end such an outage.
+	OldPodAdmitted bool `json:"oldPodAdmitted,omitempty"`
+	// Unchecked is set if a Ready pod goes first and no dry run checked its replacement. It says how to check that.
+	Unchecked string `json:"unchecked,omitempty"`
 	// DryRun is the state of the API server's check. It is opaque outside package diagnose.
 	DryRun any `json:"-"`
 	// Forbidden lists the RBAC permissions that the user lacks to make the edits, such as "patch pods/resize".

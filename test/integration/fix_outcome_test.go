@@ -220,6 +220,7 @@ func TestFixOutcome(t *testing.T) {
 				fixed := slices.DeleteFunc(slices.Clone(pods), func(p corev1.Pod) bool { return !isReady(&p) || memoryLimit(&p).String() != s.limit })
 				return len(fixed) == len(began)
 			})
+			h.starved.Delete(name) // an undo can wait until the old pods are Ready
 			admin.undo(t, fix, original)
 		})
 	}

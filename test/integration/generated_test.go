@@ -30,8 +30,14 @@ type shownFix struct {
 	}
 }
 
-// TestGeneratedFixes pastes the fix of each generated workload, and then its undo. The API server's dry run of the next pod is the judge.
+// TestGeneratedFixes pastes the fix of each generated workload, and then its undo. The API server's dry run of the next pod is the judge
+// of what it changes, and the real controllers of what it sets off.
 func TestGeneratedFixes(t *testing.T) {
+	t.Run("changes", generatedChanges)
+	t.Run("outcomes", generatedOutcomes)
+}
+
+func generatedChanges(t *testing.T) {
 	g := startGuarded(t)
 	flags := []string{"--access=api", "--sample=0", "--timeout=2m", "-o", "json"}
 	if help, _, _ := g.noderes(t, "", "options"); bytes.Contains(help, []byte("--check")) { // an earlier release can be scored too

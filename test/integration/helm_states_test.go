@@ -111,6 +111,10 @@ func (r release) wantExactlyChanges(t *testing.T, fix managedFix) {
 		t.Fatalf("no changes or no command: %+v", fix)
 	}
 	r.write(t, "fix.yaml", fix.Values.YAML)
+	preview := r.withoutSecret(t, fix.Steps[len(fix.Steps)-2].Command)
+	if !strings.Contains(preview, ".resources.limits.") || strings.Contains(preview, ".image") {
+		t.Errorf("the preview lacks the limit, or changes the image:\n%s", preview)
+	}
 	r.withoutSecret(t, fix.lastCommand())
 	if got := r.live(t).Spec; !equality.Semantic.DeepEqual(&got, want) {
 		t.Errorf("after the fix\n%v\nwant\n%v", got.Template.Spec.Containers, want.Template.Spec.Containers)

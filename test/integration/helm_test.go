@@ -197,6 +197,10 @@ func TestHelm(t *testing.T) {
 			t.Log(l.withoutSecret(t, pipeline))
 
 			l.withoutSecret(t, pipeline+" -o values >fix.yaml")
+			preview := l.withoutSecret(t, fix.Steps[len(fix.Steps)-2].Command)
+			if !strings.HasPrefix(preview, "Deployment "+deployment+": changed") || !equality.Semantic.DeepEqual(h.containers(t, namespace), before) {
+				t.Errorf("the preview names another object, or has changed one:\n%s", preview)
+			}
 			l.must(t, fix.lastCommand())
 			wantOnlyRaised(t, deployment, before, h.containers(t, namespace))
 			if after := h.containers(t, namespace)[deployment]; !slices.Equal(after.Env, before[deployment].Env) {

@@ -20,7 +20,9 @@ import (
 type hungry struct {
 	cluster
 	starved sync.Map // namespaces
-	usage   sync.Map // the PodMetrics last written, by pod
+	// flapping are the namespaces in which such a pod has been killed, but is Ready again.
+	flapping sync.Map
+	usage    sync.Map // the PodMetrics last written, by pod
 }
 
 var needed = resource.MustParse("300Mi")
@@ -79,6 +81,7 @@ func (h *hungry) syncPods(ctx context.Context) {
 	for i := range list.Items {
 		pod, pods := &list.Items[i], h.admin.CoreV1().Pods(list.Items[i].Namespace)
 		_, starved := h.starved.Load(pod.Namespace)
+		_, flapping := h.flapping.Load(pod.Namespace)
 		killed := starved && memoryLimit(pod).Cmp(needed) < 0
 		switch {
 		case pod.DeletionTimestamp != nil:
@@ -86,6 +89,10 @@ func (h *hungry) syncPods(ctx context.Context) {
 		case pod.Annotations[slowStart] != "" && time.Since(pod.CreationTimestamp.Time) < 2*time.Second:
 		case pod.Status.Phase == corev1.PodPending, pod.Status.Phase == corev1.PodRunning && isReady(pod) == killed:
 			setStatus(pod, killed)
+			_, _ = pods.UpdateStatus(ctx, pod, metav1.UpdateOptions{})
+		case flapping && memoryLimit(pod).Cmp(needed) < 0 && pod.Status.ContainerStatuses[0].RestartCount == 0:
+			setStatus(pod, true)
+			pod.Status.Conditions[0].Status, pod.Status.ContainerStatuses[0].Ready = corev1.ConditionTrue, true
 			_, _ = pods.UpdateStatus(ctx, pod, metav1.UpdateOptions{})
 		}
 	}

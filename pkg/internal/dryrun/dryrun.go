@@ -67,6 +67,8 @@ type Result struct {
 	Object  change.Object `json:"object"`
 	Verdict Verdict       `json:"verdict"`
 	Message string        `json:"message,omitempty"`
+	// Warnings are those that the API server sent with its answer.
+	Warnings []string `json:"warnings,omitempty"`
 	// Pod is set if a pod was admitted.
 	Pod *Pod `json:"pod,omitempty"`
 }

@@ -28,7 +28,9 @@ type Kind string
 const (
 	// Subchart is a mapping with a key "global", which Helm adds to the values of every subchart.
 	Subchart Kind = "subchart"
-	// NumericTag is an image tag that a values file turns into a floating-point number.
+	// LongNumber is an integer that a values file turns into a floating-point number. Older bundles have only those of image tags, as
+	// NumericTag.
+	LongNumber     Kind = "longNumber"
 	NumericTag     Kind = "numericTag"
 	Resources      Kind = "resources"
 	Settings       Kind = "settings"
@@ -141,6 +143,7 @@ func (r *reducer) mapping(p Path, tree Tree, outer Entry) {
 	component := describe(tree, outer, p.InList())
 	if name := textAt(tree, "name"); p.InList() && tree["value"] != nil { // an item of env
 		r.addSettings(component, p.Child("value"), name, tree["value"])
+		r.addLongNumber(p.Child("value"), name, tree["value"])
 		return
 	}
 	if _, hasGlobal := tree[globalKey].(Tree); hasGlobal && len(p) > 0 {
@@ -155,7 +158,7 @@ func (r *reducer) mapping(p Path, tree Tree, outer Entry) {
 		if e.asResources(tree[key]) {
 			e.Preset = hasPreset(tree, key)
 			r.entries = append(r.entries, e)
-		} else if e.asField(key, tree[key]) || e.asNumericTag(key, tree[key]) {
+		} else if e.asField(key, tree[key]) {
 			r.entries = append(r.entries, e)
 		} else {
 			r.value(e.Path, tree[key], component)
@@ -174,6 +177,7 @@ func (r *reducer) value(p Path, value any, component Entry) {
 		for i, below := range v {
 			if text, isScalar := scalar(below); isScalar {
 				arguments = append(arguments, text)
+				r.addLongNumber(p.Child(item(i)), secretName, below)
 			} else if tree, isMapping := below.(Tree); isMapping {
 				r.value(p.Child(item(i)), tree, component)
 			}
@@ -184,6 +188,7 @@ func (r *reducer) value(p Path, value any, component Entry) {
 		}
 	default:
 		r.addSettings(component, p, p[len(p)-1], v)
+		r.addLongNumber(p, p[len(p)-1], v)
 	}
 }
 

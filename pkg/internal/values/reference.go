@@ -42,3 +42,12 @@ func (s Source) Is(ref objectref.Object) bool {
 	sameNamespace := s.Object.Namespace == ref.Namespace || s.Object.Namespace == "" || ref.Namespace == ""
 	return sameType && sameNamespace && s.Object.Name == ref.Name
 }
+
+// ReleaseOf is NAMESPACE/NAME of the Helm release that owns an object, or "".
+func ReleaseOf(object *metav1.ObjectMeta) string {
+	name := object.Annotations["meta.helm.sh/release-name"]
+	if name == "" {
+		return ""
+	}
+	return cmp.Or(object.Annotations["meta.helm.sh/release-namespace"], object.Namespace) + "/" + name
+}

@@ -52,9 +52,10 @@ type Source struct {
 	External bool `json:"external,omitempty"`
 	// Manifests is set if an Application has a source that is no chart.
 	Manifests bool `json:"manifests,omitempty"`
-	// StorageNamespace and Overrides are those of a HelmRelease.
+	// StorageNamespace, Overrides and Patches are those of a HelmRelease.
 	StorageNamespace string     `json:"storageNamespace,omitempty"`
 	Overrides        []Override `json:"overrides,omitempty"`
+	Patches          []Patch    `json:"patches,omitempty"`
 }
 
 // Part is one tree of a source. An Application can have several charts.
@@ -126,6 +127,7 @@ func markers(m metav1.ObjectMeta) metav1.ObjectMeta {
 
 func (s *Source) add(field Path, tree Tree, parameters []Path) error {
 	outline, err := Reduce(tree)
+	outline = slices.DeleteFunc(outline, Entry.isLongNumber) // only a helm command needs them
 	for i, e := range outline {
 		outline[i].Parameter = slices.ContainsFunc(parameters, func(p Path) bool { return p.hasPrefix(e.Path) })
 	}
@@ -161,6 +163,7 @@ func Decode(data []byte) ([]Source, error) {
 	for i, s := range sources {
 		sources[i].Metadata, sources[i].StorageNamespace = markers(s.Metadata), validNamespace(s.StorageNamespace)
 		sources[i].Overrides = slices.DeleteFunc(s.Overrides, Override.invalid)
+		sources[i].Patches = slices.DeleteFunc(s.Patches, Patch.invalid)
 		for _, part := range s.Parts {
 			if len(part.Outline) > maxEntries || !part.Field.valid() || slices.ContainsFunc(part.Outline, Entry.invalid) {
 				return nil, errors.New("a key is invalid")
@@ -180,7 +183,7 @@ func (e Entry) invalid() bool {
 			return true
 		}
 	}
-	allowedText := e.Text == "" || isSettingValue(e.Text) || onlySettings(e.Text)
+	allowedText := e.Text == "" || longNumber.MatchString(e.Text) || isSettingValue(e.Text) || onlySettings(e.Text)
 	return len(e.Path) == 0 || !e.Path.valid() || !allowedText
 }
 

@@ -3,7 +3,6 @@ package values
 import (
 	"cmp"
 	"path"
-	"regexp"
 	"strings"
 )
 
@@ -32,28 +31,4 @@ func (e Entry) HasOtherTag(image string) bool {
 		}
 	}
 	return true
-}
-
-// longNumber matches what Helm renders as 1.234567e+06 if it is in a values file, and as 1234567 if it is given with --set.
-var longNumber = regexp.MustCompile(`^[1-9][0-9]{6,14}$`)
-
-func (e *Entry) asNumericTag(key string, value any) bool {
-	text, _ := scalar(value)
-	_, quoted := value.(string)
-	isTag := key == "tag" || strings.HasSuffix(strings.ToLower(key), "imagetag")
-	if quoted || !isTag || !longNumber.MatchString(text) {
-		return false
-	}
-	e.Kind, e.Text, e.Number = NumericTag, text, true
-	return true
-}
-
-// NumericTags are the image tags that an upgrade has to repeat with --set, each as KEY=VALUE.
-func (o Outline) NumericTags() (assignments []string) {
-	for _, e := range o {
-		if e.Kind == NumericTag && longNumber.MatchString(e.Text) {
-			assignments = append(assignments, e.Path.String()+"="+e.Text)
-		}
-	}
-	return assignments
 }

@@ -41,7 +41,7 @@ func TestOutlineKeepsNoSecret(t *testing.T) {
 	if bytes.Contains(stored, []byte("hunter2")) || bytes.Contains(stored, []byte("2121212")) {
 		t.Errorf("a secret was kept: %s", stored)
 	}
-	if keys := strings.Join(Match{Entries: outline}.Keys(), " "); keys != "args config javaOpts podAnnotations resources" {
+	if keys := strings.Join(Match{Entries: outline}.Keys(), " "); keys != "args config javaOpts other.resources.limits.password podAnnotations resources" {
 		t.Errorf("keys %s", keys)
 	}
 	if again, err := Decode(stored); err != nil || !bytes.Equal(Encode(again), stored) {

@@ -36,7 +36,7 @@ func (e entry) created(onlyKubectl bool) bool {
 	return e.spec["f:selector"] != nil || e.spec["."] != nil || fromManifest && onlyKubectl
 }
 
-// Reduce keeps of decoded managedFields the managers of the spec, which images they own, and the names of the fields that kubectl has
+// Reduce keeps of decoded managedFields the managers of the spec, which images they own, which amounts they apply, and the names of the fields that kubectl has
 // edited. Reducing the result again changes nothing.
 func Reduce(managedFields []any) (kept []any) {
 	var entries []entry
@@ -63,7 +63,7 @@ func Reduce(managedFields []any) (kept []any) {
 		if e.isKubectl() && (!created || len(applied) > 0) {
 			spec = pruner{onlyRendered: created}.prune(nil, e.spec, applied)
 		} else if !e.isKubectl() {
-			spec = images(nil, e.spec)
+			spec = images(nil, e.spec, e.applies)
 		}
 		item := fieldSet{"manager": mask.Text(e.manager), "fieldsV1": fieldSet{"f:spec": spec}}
 		if e.applies {
@@ -88,18 +88,18 @@ func convert(from, to any) bool {
 	return err == nil && json.Unmarshal(data, to) == nil
 }
 
-// images cuts a field set down to the images of containers.
-func images(path []string, set fieldSet) fieldSet {
+// images cuts a field set down to the images of containers, and with amounts to their requests and limits too.
+func images(path []string, set fieldSet, amounts bool) fieldSet {
 	kept := fieldSet{}
 	for key, value := range set {
 		below, isSet := value.(fieldSet)
 		at := append(slices.Clip(path), key)
 		switch e, complete := editAt(at); {
 		case !isSet:
-		case complete && e.Container != "" && e.Field == "image":
+		case complete && e.Container != "" && e.Field == "image", complete && amounts && e.IsAmount():
 			kept[key] = fieldSet{}
 		case !complete:
-			if below = images(at, below); len(below) > 0 && mask.Text(key) == key {
+			if below = images(at, below, amounts); len(below) > 0 && mask.Text(key) == key {
 				kept[key] = below
 			}
 		}
@@ -229,6 +229,22 @@ func ImageOwners(entries []metav1.ManagedFieldsEntry, container string) (manager
 	for _, e := range Reduced(entries) {
 		if slices.Contains(fieldsOf([]metav1.ManagedFieldsEntry{e}), Edit{container, "image"}) {
 			managers = append(managers, e.Manager)
+		}
+	}
+	return managers
+}
+
+// Appliers lists the managers whose next server-side apply meets an edit of a container. For a manager whose requests and limits are
+// not known, or for an edit of other fields, that is any which applies the container.
+func Appliers(entries []metav1.ManagedFieldsEntry, container string, amounts []string) (managers []string) {
+	for _, m := range Reduced(entries) {
+		owned := slices.DeleteFunc(fieldsOf([]metav1.ManagedFieldsEntry{m}), func(e Edit) bool { return e.Container != container })
+		meets := len(owned) > 0 || entry{manager: m.Manager}.isKubectl()
+		if len(amounts) > 0 && slices.ContainsFunc(owned, Edit.IsAmount) {
+			meets = slices.ContainsFunc(owned, func(e Edit) bool { return slices.Contains(amounts, e.Field) })
+		}
+		if meets && m.Operation == metav1.ManagedFieldsOperationApply {
+			managers = append(managers, m.Manager)
 		}
 	}
 	return managers

@@ -134,6 +134,9 @@ func (d *writer) fix(f report.Fix, state string) {
 		d.labelled("Week", row.Field+": "+row.Values)
 	}
 	d.command(render.ResultYAML(f))
+	if text := render.UncheckedText(f.Check); text != "" {
+		d.labelled(render.UncheckedLabel, text)
+	}
 	for _, step := range render.StepsOf(f) {
 		if step.Label != "" {
 			d.labelled(step.Label, step.Text)

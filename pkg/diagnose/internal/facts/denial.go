@@ -2,10 +2,12 @@ package facts
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
+	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
 // Denial is the API server's rejection of a pod or a workload.
@@ -15,6 +17,29 @@ type Denial struct {
 	ByQuota, ByLimitRange bool
 	// Lasting: the same request will be rejected again, until the policy changes.
 	Lasting bool
+	// MayConcernUser: the policy can tell a person from a controller, so it may deny only one of them.
+	MayConcernUser bool
+	// Requested, Used and Limited are the figures in a quota's denial, for the keys that are exceeded.
+	Requested, Used, Limited string
+	// Quota names that quota.
+	Quota string
+	// Reason and Fix are those of a known message, and empty for any other.
+	Reason report.Reason
+	Fix    string
+}
+
+// namesAmounts matches the words of a policy about requests or limits.
+var namesAmounts = lazyregexp.New(`(?i)memory|cpu|limit|resources|\bqos\b|\bsize|[0-9][MG]i\b`)
+
+// AboutAmounts reports whether the denial names requests or limits as its reason.
+func (d Denial) AboutAmounts() bool {
+	ownWords := d.Reason == "" || d.Reason == "InvalidPodTemplate" || d.Reason == "AdmissionPolicyDenied" || d.Reason == "WebhookDenied"
+	return d.ByQuota || d.ByLimitRange || d.Reason == "QuotaRequiresResources" || (ownWords && namesAmounts().MatchString(d.Says))
+}
+
+// WebhookDown reports whether the API server could not ask a webhook that must admit the request.
+func (d Denial) WebhookDown() bool {
+	return slices.Contains([]report.Reason{"WebhookServiceNotFound", "WebhookCertificateInvalid", "WebhookUnavailable"}, d.Reason)
 }
 
 // CreationErrors are the reasons for which the API server rejects a pod.
@@ -31,6 +56,8 @@ func DenialOf(message string) Denial {
 	if !ok {
 		m, _ = CreationErrors.Match(message)
 	}
+	d.Reason, d.Fix = m.Reason, m.Fix
+	d.MayConcernUser = slices.Contains([]report.Reason{"", "AdmissionPolicyDenied", "WebhookDenied", "SCCViolation", "PodSecurityPolicyViolation", "ControllerForbidden"}, m.Reason)
 	switch m.Reason {
 	case "AdmissionPolicyDenied":
 		d.By, d.Lasting = "ValidatingAdmissionPolicy "+m.Key, true
@@ -38,6 +65,7 @@ func DenialOf(message string) Denial {
 		d.By, d.Lasting = "webhook "+m.Key, true
 	case "ExceededQuota":
 		d.By, d.ByQuota = "ResourceQuota "+m.Key, true
+		d.Quota, d.Requested, d.Used, d.Limited = m.Key, m.Groups[2], m.Groups[3], m.Groups[4]
 	case "LimitRangeViolated":
 		d.By, d.ByLimitRange, d.Lasting = "a LimitRange", true, true
 	case "QuotaRequiresResources", "PodSecurityViolation", "SCCViolation", "InvalidPodTemplate":

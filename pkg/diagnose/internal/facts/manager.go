@@ -21,6 +21,8 @@ type Manager struct {
 	Owner *metav1.OwnerReference
 	// editable names what Owner is generated from, where Owner itself cannot take the change.
 	editable string
+	// builtIn is set for a NodePool of EKS Auto Mode that takes no change at all.
+	builtIn bool
 
 	// release is the tool's own object, such as "Helm release shop".
 	release string
@@ -59,6 +61,7 @@ func ManagerOf(object *metav1.ObjectMeta, pod *corev1.Pod) Manager {
 	if m.Owner != nil {
 		m.editable = all.editableParent(m.Owner, object.Name)
 	}
+	m.builtIn = m.Tool == "eks" && object != nil && object.Namespace == "" && (object.Name == "general-purpose" || object.Name == "system")
 	return m
 }
 
@@ -92,6 +95,8 @@ func (m Manager) Source(object string) string {
 	switch {
 	case !m.Known():
 		return ""
+	case m.builtIn:
+		return "a NodePool of your own, because EKS Auto Mode's built-in " + object + " can only be enabled or disabled"
 	case m.Tool == OLM:
 		return m.place() + ", because OLM would revert a change of " + object
 	case m.editable != "":
@@ -141,7 +146,7 @@ func (m Manager) Redirect(object string) report.Cautions {
 	switch {
 	case !m.Known():
 		return nil
-	case m.Tool == OLM:
+	case m.Tool == OLM, m.builtIn:
 		otherwise = "."
 	case m.Tool == Helm && m.Owner == nil && m.editable == "":
 		// The fix has a step for the values, so the caution gives only the reason.

@@ -13,6 +13,7 @@ import (
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/utils/ptr"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/objectref"
@@ -55,10 +56,28 @@ func (o *Workload) ReplacesAllPods() bool {
 
 // RolloutCausesDowntime reports whether no pod is available for a part of a rollout.
 func (o *Workload) RolloutCausesDowntime() bool {
-	if o.StatefulSet != nil {
-		return ptr.Deref(o.StatefulSet.Spec.Replicas, 1) < 2
+	if set := o.StatefulSet; set != nil {
+		replicas, atOnce := int(ptr.Deref(set.Spec.Replicas, 1)), 1
+		if rolling := set.Spec.UpdateStrategy.RollingUpdate; rolling != nil && rolling.MaxUnavailable != nil && ptr.Deref(rolling.Partition, 0) == 0 {
+			atOnce, _ = intstr.GetScaledValueFromIntOrPercent(rolling.MaxUnavailable, replicas, false)
+		}
+		return replicas <= max(atOnce, 1) || set.Spec.UpdateStrategy.Type == appsv1.RecreateStatefulSetStrategyType
 	}
 	return o.Deployment != nil && o.Deployment.Spec.Strategy.Type == appsv1.RecreateDeploymentStrategyType
+}
+
+// ReadyPods is the number of Ready pods that a Deployment, StatefulSet or DaemonSet counts. known is false if it has no status.
+func (o *Workload) ReadyPods() (ready int32, known bool) {
+	switch {
+	case o.Deployment != nil:
+		status := o.Deployment.Status
+		return max(status.ReadyReplicas, status.AvailableReplicas), status.ObservedGeneration > 0
+	case o.StatefulSet != nil:
+		return o.StatefulSet.Status.ReadyReplicas, o.StatefulSet.Status.ObservedGeneration > 0
+	case o.DaemonSet != nil:
+		return o.DaemonSet.Status.NumberReady, o.DaemonSet.Status.ObservedGeneration > 0
+	}
+	return 0, false
 }
 
 // Workloads are those that a snapshot has.

@@ -25,6 +25,10 @@ func CheckChange(r check.Remedy) []check.Remedy {
 		return []check.Remedy{r}
 	}
 	first := in.judge()
+	return append(checked(r, first), first.releasing()...)
+}
+
+func checked(r check.Remedy, first verdict) []check.Remedy {
 	if first.plan.delivery == unknownDelivery {
 		if first.unchecked != nil {
 			r.Check = first.outcome(r.Check)
@@ -44,7 +48,16 @@ func confirmed(v verdict, remedy func(verdict) check.Remedy) []check.Remedy {
 	case instead != nil:
 		return []check.Remedy{instead.adjusted(asked.rejected), remedy(asked)}
 	}
-	return []check.Remedy{{Summary: asked.precondition(), Short: "change the admission policy"}, remedy(asked)}
+	first, blocked := asked.unblocking()
+	if !blocked {
+		first = check.Remedy{Summary: asked.precondition(), Short: "change the admission policy"}
+		if d := asked.server.denial; d != nil && d.ByQuota {
+			first.Short = "raise the quota"
+		} else if d != nil && d.MayConcernUser && !d.AboutAmounts() {
+			first.Summary += " If the policy denies only your user, --check=local prints the command anyway."
+		}
+	}
+	return []check.Remedy{first, remedy(asked)}
 }
 
 // alternatives are the remedies that pass where the one that a rule asked for does not, the better first.
@@ -63,6 +76,8 @@ func alternatives(asked check.Remedy, first verdict) []check.Remedy {
 	}
 	raising, mayEdit, ok := raisingPolicy(asked, first)
 	switch {
+	case ok && check.Failed(raising) && len(out) == 0 && raising.Check.Reason != DeniedByAdmission:
+		return []check.Remedy{{Summary: check.Sentences(raising.Check.Detail, "Correct that first.", v.precondition())}, raising}
 	case ok && check.Failed(raising) && len(out) == 0:
 		return []check.Remedy{{Summary: v.precondition()}, raising}
 	case ok && check.Failed(raising):
@@ -98,6 +113,7 @@ func (v verdict) withCheck(r check.Remedy) check.Remedy {
 		return check.Remedy{Summary: r.Summary, Check: &report.Check{Outcome: report.Fails, Reason: v.rejected.Reason, Detail: sentence(v.rejected), DryRun: v.server.state()}}
 	}
 	r.Warn(report.CautionPrecondition, v.server.caution)
+	r.Cautions = r.Cautions.And(v.server.serverWarnings())
 	r.Summary = check.Sentences(r.Summary, v.qosChange())
 	if v.unplaced != nil {
 		needs := "another"
@@ -114,13 +130,11 @@ func (v verdict) withCheck(r check.Remedy) check.Remedy {
 	}
 	r.Check = v.outcome(r.Check)
 	r.Check.OldPodsGoFirst = r.Steps.Runnable() && v.oldPodsGoFirst()
+	r.Check.OldPodAdmitted = r.Check.OldPodsGoFirst && v.server.oldPodAdmitted
+	if len(r.Steps.Edits()) > 0 || r.Steps.Runnable() {
+		r.Check.Unchecked = v.uncheckedRisk()
+	}
 	return v.withEffects(r)
-}
-
-// oldPodsGoFirst reports whether running pods are deleted before their replacements are admitted.
-func (v verdict) oldPodsGoFirst() bool {
-	o := facts.WorkloadOf(v.intent.pod)
-	return !v.oldPodSurvives && o != nil && o.Kind != "CronJob" && o.Kind != "Job"
 }
 
 // outcome is the check of a pod that nothing rejects. byRule is what the rule's own replay found, nil if it ran none: a cure
@@ -131,8 +145,8 @@ func (v verdict) outcome(byRule *report.Check) *report.Check {
 		out = *notChecked(report.NotSimulated, "Whether the application works with less is not known.")
 	}
 	out.Passed, out.DryRun = v.passed, v.server.state()
-	if v.server.passed != "" {
-		out.Passed = slices.Concat([]report.CheckName{v.server.passed}, v.passed)
+	if passed := v.server.passed(); passed != "" {
+		out.Passed = slices.Concat([]report.CheckName{passed}, v.passed)
 	}
 	if cured := byRule != nil && byRule.Outcome == report.Clears; cured && v.unplaced == nil && !v.notReplayed {
 		out.Outcome = report.Clears
@@ -150,21 +164,27 @@ func (v verdict) outcome(byRule *report.Check) *report.Check {
 
 // precondition says what has to change before a rejected fix can pass.
 func (v verdict) precondition() string {
-	next := "recreate the pod"
-	if !v.plan.applies.Empty() {
-		next = "set " + v.plan.applies.String()
-	}
 	first := "Change that first"
 	switch v.rejected.Reason {
 	case NodeAllocatable, HostPortInUse, PodAntiAffinity, KubeletRejects:
 		first = "Free resources on that node or use another"
 	case policy.QuotaExceeded:
 		first = "Raise the quota first"
+	case RolloutUnschedulable:
+		first = "Correct the template's scheduling fields or undo that rollout first"
 	}
 	if v.intent.want.Empty() {
 		return check.Sentences(v.intent.summary, "A new pod would be rejected now:", v.rejected.String()+".")
 	}
-	return fmt.Sprintf("%s %s, then %s.", sentence(v.rejected), first, next)
+	return fmt.Sprintf("%s %s, then %s.", sentence(v.rejected), first, v.nextStep())
+}
+
+// nextStep is the fix in words, for a remedy that says what must come before it.
+func (v verdict) nextStep() string {
+	if v.plan.applies.Empty() {
+		return "recreate the pod"
+	}
+	return "set " + v.plan.applies.String()
 }
 
 // settle returns the verdict of the fix to show, and the violation that made it differ from the first, nil if it does not.
@@ -231,6 +251,9 @@ func withRatio(v verdict) verdict {
 		return v
 	}
 	request := facts.RoundedUp(name, least)
+	if _, named := in.want.Own.Requests[name]; named && !in.lowered && !in.sizesSettings() { // the rule's summary has another request
+		in.summary = fmt.Sprintf("Raise limits.%s to %s.", name, &limit)
+	}
 	in.want.Own.Requests = facts.Merged(in.want.Own.Requests, corev1.ResourceList{name: request})
 	in.summary += fmt.Sprintf(" LimitRange %s then requires a request of %s.", by, &request)
 	raised := in.judge()
@@ -268,7 +291,7 @@ func (v verdict) smallerSizes(name corev1.ResourceName, share float64) (sizes, b
 func cutTo(s sizes, steps int64, summary string, by *policy.Violation) verdict {
 	lowered := s.intent
 	lowered.want, lowered.summary = capped(lowered.want, corev1.ResourceList{s.name: facts.Quantity(s.name, steps*s.step)}), summary
-	if lowered.sizesSettings() {
+	if lowered.lowered = true; lowered.sizesSettings() {
 		return verdict{intent: lowered, rejected: by}
 	}
 	return withRatio(lowered.judge())

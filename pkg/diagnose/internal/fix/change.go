@@ -126,6 +126,10 @@ type intent struct {
 	restores bool
 	// made: the template already has the change.
 	made bool
+	// lowered: a bound has cut the size, and the summary says so.
+	lowered bool
+	// releases: the fix may release a held rollout, with all else that the template has.
+	releases bool
 	// policies replace those of the namespace, for a fix that edits them too.
 	policies *policies
 	// admitted replaces the predicted amounts of the new pod.
@@ -165,6 +169,8 @@ type plan struct {
 	settings []report.Setting
 	// short is the next step in a few words, if that is not the change itself.
 	short string
+	// avoidsRelease: the usual plan would release a held rollout with other changes, and this one takes its place.
+	avoidsRelease bool
 }
 
 func notChecked(reason report.Reason, format string, args ...any) *report.Check {
@@ -176,7 +182,7 @@ func (in intent) remedy() check.Remedy {
 	r := p.remedy()
 	in.made = p.made
 	r.Intent, r.Short = &in, in.shortFix(p)
-	describedInWords := len(p.steps) == 0 && (p.delivery == unknownDelivery || !p.applies.Empty())
+	describedInWords := len(p.steps) == 0 && !p.avoidsRelease && (p.delivery == unknownDelivery || !p.applies.Empty())
 	if describedInWords && !in.want.Empty() && in.pod.VirtualMachine() == "" { // KubeVirt computes the pod's values from others
 		r.Changes = in.changesOfPod()
 	}
@@ -208,7 +214,7 @@ func (in intent) plan() plan {
 	if !ok {
 		p = in.atSource()
 	}
-	if !p.made {
+	if p = in.withPending(p); !p.made && !p.avoidsRelease {
 		p.settings = slices.Clone(in.program.Settings)
 	}
 	for i := range p.settings {

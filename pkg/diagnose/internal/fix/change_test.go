@@ -220,6 +220,7 @@ func TestChangeReachesAWorkloadsPod(t *testing.T) {
 	partition := func(n int) string {
 		return fmt.Sprintf(`merge StatefulSet/web {"spec":{"updateStrategy":{"rollingUpdate":{"partition":%d}}}}`, n)
 	}
+	upToDate := ownedBy("apps/v1", "StatefulSet", "web", "controller-revision-hash: new")
 	const has2Gi = `{requests: {memory: 128Mi}, limits: {memory: 2Gi}}`
 	sibling := func(name, ready string) string {
 		return `{metadata: {` + ofStatefulSet + ` namespace: shop, name: ` + name + `}, status: {conditions: [{type: Ready, status: "` + ready + `"}]}},`
@@ -234,8 +235,8 @@ func TestChangeReachesAWorkloadsPod(t *testing.T) {
 			edits: []string{inTemplate("ReplicaSet", limit("512Mi")), deleteWeb0}, command: true},
 		"ready StatefulSet":    {metadata: ofStatefulSet, ready: true, lists: sts("", burstable), edits: []string{toSts}, command: true},
 		"unready StatefulSet":  {metadata: ofStatefulSet, lists: sts("", burstable), edits: []string{toSts, deleteWeb0}, command: true},
-		"OnDelete StatefulSet": {metadata: ofStatefulSet, ready: true, lists: sts("updateStrategy: {type: OnDelete},", burstable), edits: []string{toSts, deleteWeb0}, command: true},
-		"partition":            {metadata: ofStatefulSet, ready: true, lists: sts("updateStrategy: {rollingUpdate: {partition: 1}},", burstable), edits: []string{toSts, partition(0)}, command: true},
+		"OnDelete StatefulSet": {metadata: upToDate, ready: true, lists: sts("updateStrategy: {type: OnDelete},", burstable), edits: []string{toSts, deleteWeb0}, command: true},
+		"partition":            {metadata: upToDate, ready: true, lists: sts("updateStrategy: {rollingUpdate: {partition: 1}},", burstable), edits: []string{toSts, partition(0)}, command: true},
 		"no rollingUpdate":     {metadata: ofStatefulSet, lists: sts("replicas: 3, updateStrategy: {type: RollingUpdate},", burstable), edits: []string{toSts, partition(0), deleteWeb0}, command: true},
 		"another replica blocks": {metadata: ofStatefulSet, ready: true, edits: []string{toSts, "delete Pod/web-2"}, command: true,
 			lists: map[string]string{"statefulsets": web("", "replicas: 3,", burstable, ""), "pods": sibling("web-1", "True") + sibling("web-2", "False")}},

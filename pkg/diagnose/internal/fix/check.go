@@ -31,6 +31,7 @@ const (
 	NodeAllocatable         report.Reason = "NodeAllocatable"
 	HostPortInUse           report.Reason = "HostPortInUse"
 	PodAntiAffinity         report.Reason = "PodAntiAffinity"
+	RolloutUnschedulable    report.Reason = "RolloutUnschedulable"
 	KubeletRejects          report.Reason = "KubeletRejects"
 )
 
@@ -39,6 +40,8 @@ type verdict struct {
 	intent intent
 	plan   plan
 	result *corev1.Pod
+	// replacement is what the rollout charges to quotas.
+	replacement policy.Replacement
 	// rejected is certain. unplaced says only that none of the nodes that were read can take the pod.
 	rejected, unplaced *policy.Violation
 	// oldPodSurvives: the old pod is not lost if the new one never starts.
@@ -77,10 +80,11 @@ func (in intent) judge() verdict {
 		v.result.Status.QOSClass = alloc.QOSClass(v.result, c.Rules)
 	}
 	r := replacement(c, v.plan, v.result)
+	v.replacement = r
 	unscheduled := c.Object.Spec.NodeName == ""
 	nothingToLose := unscheduled || !facts.Active(c.Object)
 	v.oldPodSurvives = r.Surge || r.InPlace || nothingToLose
-	if v.rejected = cmp.Or(policy.Validate(v.result), policy.LimitRanges(v.result, ns.ranges), policy.Quotas(r, ns.quotas)); v.rejected != nil {
+	if v.rejected = cmp.Or(policy.Validate(v.result), policy.LimitRanges(v.result, ns.ranges), v.quotaViolation(ns)); v.rejected != nil {
 		return v
 	}
 	v.passed = slices.Clone(ns.read)
@@ -89,7 +93,9 @@ func (in intent) judge() verdict {
 		return v
 	}
 	copied, pendingChanged := v.plan.delivery == asCopy, unscheduled && !v.plan.applies.Empty()
-	if copied || pendingChanged || facts.Grows(c.Object, v.result) {
+	if v.placementChanges() {
+		v.scheduleElsewhere()
+	} else if copied || pendingChanged || facts.Grows(c.Object, v.result) {
 		v.schedule(r.Surge)
 	}
 	replacedChanged := v.plan.delivery != inPlace && !in.want.Empty()
@@ -126,6 +132,10 @@ func resultOf(c *facts.Pod, p plan, ranges []corev1.LimitRange) *corev1.Pod {
 			}
 		}
 	}
+	if fromOwner && changesPlacement(c, o) {
+		pod.Spec.NodeSelector, pod.Spec.Affinity = o.Spec.NodeSelector, o.Spec.Affinity
+		pod.Spec.Tolerations = slices.Concat(pod.Spec.Tolerations, o.Spec.Tolerations)
+	}
 	applyTo(&pod.Spec, p.applies)
 	policy.Default(pod, ranges)
 	if fromOwner && c.Revision(o) != facts.OutdatedRevision {
@@ -149,6 +159,8 @@ func replacement(c *facts.Pod, p plan, result *corev1.Pod) policy.Replacement {
 	case p.delivery == byRollout:
 		if r.Created, r.Removed, r.Surge = rolloutCounts(facts.WorkloadOf(c)); r.Surge {
 			r.Removed, r.Recurs = r.Removed-1, true
+		} else if facts.WorkloadOf(c).Kind == "CronJob" && !facts.Active(c.Object) {
+			r.Removed = 0 // no quota counts a pod that has ended
 		}
 	case p.delivery == asCopy:
 		r.Surge = facts.Active(c.Object)

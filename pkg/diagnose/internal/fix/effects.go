@@ -7,8 +7,10 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/utils/ptr"
 
+	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/internal/writers"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -21,6 +23,7 @@ func (v verdict) withEffects(r check.Remedy) check.Remedy {
 	switch v.plan.delivery {
 	case byRollout:
 		r.Warn(report.CautionRollout, rolloutWarning(facts.WorkloadOf(c), r.Cautions))
+		r.Warn(report.CautionOverwrite, v.applierWarning(r.Steps))
 	case inPlace:
 		r.Warn(report.CautionRestart, v.resizeWarning())
 	}
@@ -45,10 +48,34 @@ func rolloutWarning(o *facts.Workload, warned report.Cautions) string {
 			return ""
 		}
 		return fmt.Sprintf("This restarts the only pod of %s, which is down meanwhile.", o.Title())
+	case o.RolloutCausesDowntime() && o.StatefulSet != nil && o.StatefulSet.Spec.UpdateStrategy.RollingUpdate != nil:
+		return fmt.Sprintf("This can restart all pods of %s at once (maxUnavailable).", o.Title())
 	case o.RolloutCausesDowntime():
 		return fmt.Sprintf("This restarts all pods of %s at once (strategy Recreate).", o.Title())
 	}
 	return fmt.Sprintf("This restarts the pods of the %s.", o.Kind)
+}
+
+// applierWarning names the field managers whose next server-side apply meets the command's edit.
+func (v verdict) applierWarning(steps change.Steps) string {
+	o, want := facts.WorkloadOf(v.intent.pod), v.plan.applies
+	if o.Meta == nil || !steps.Runnable() || (want.Empty() && len(v.intent.program.Arguments) == 0) {
+		return ""
+	}
+	var amounts []string
+	if !v.intent.sizesSettings() && !want.OfProbes() {
+		for side, list := range map[string]corev1.ResourceList{"requests.": want.Own.Requests, "limits.": want.Own.Limits} {
+			for name := range list {
+				amounts = append(amounts, side+string(name))
+			}
+		}
+	}
+	managers := writers.Appliers(o.Meta.ManagedFields, want.Container, amounts)
+	if len(managers) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("Field manager %s applies %s server-side. Make this change in its manifest too, or its next apply can fail with a conflict or revert the change.",
+		check.Cut(check.Join(managers), maxQuoted), o.Title())
 }
 
 // resizeWarning is empty unless the container's resizePolicy restarts it for a resource that changes.

@@ -118,12 +118,15 @@ func (v verdict) underHPA(r check.Remedy) check.Remedy {
 	if v.result == nil { // a controller that is not modelled creates the pod
 		v.result = changedPod(c.Object, v.intent.want)
 	}
-	if !facts.Grows(c.Object, v.result) && !facts.Grows(v.result, c.Object) {
-		return r
-	}
 	var hpa *autoscalingv2.HorizontalPodAutoscaler
 	for _, target := range scaleTargets(c) {
 		hpa = cmp.Or(hpa, facts.HPAOf(c.Snap, target))
+	}
+	if hpa != nil {
+		r.Warn(report.CautionAvailability, v.quotaAtMaximum(hpa))
+	}
+	if !facts.Grows(c.Object, v.result) && !facts.Grows(v.result, c.Object) {
+		return r
 	}
 	if hpa == nil {
 		scalable := o != nil && slices.Contains([]string{"Deployment", "StatefulSet", "ReplicaSet"}, o.Kind)

@@ -23,6 +23,19 @@ type policies struct {
 	unread *report.Check
 }
 
+// hardOf are the limits of a quota. It is nil for nil, and for a quota that was not read.
+func (p *policies) hardOf(quota string) corev1.ResourceList {
+	if p == nil {
+		return nil
+	}
+	for _, q := range p.quotas {
+		if q.Name == quota {
+			return facts.Merged(q.Spec.Hard, q.Status.Hard)
+		}
+	}
+	return nil
+}
+
 var policiesOf = facts.OfPod(func(c *facts.Pod) policies {
 	namespace := c.Object.Namespace
 	ranges, errRanges := c.Snap.LimitRanges()

@@ -7,7 +7,9 @@ import (
 	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
+	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/utils/ptr"
 
@@ -25,25 +27,122 @@ type followUp struct {
 	cautions    report.Cautions
 	// cautionsByHand go with byHand, if those of the steps refer to a command.
 	cautionsByHand report.Cautions
+	// releases names what holds the rollout back, if the steps end that. It is the subject of a sentence.
+	releases string
 }
 
 func followUpOf(c *facts.Pod, o *facts.Workload) followUp {
 	switch {
 	case o.Kind == "CronJob":
-		return followUp{why: "The next Job of " + o.Title() + " gets the change."}
+		return nextJob(c, o)
 	case o.Deployment != nil && o.Deployment.Spec.Paused:
 		return followUp{steps: change.Resume(o.Object), why: "The Deployment is paused, so its rollout must be resumed.", byHand: "Then resume the paused Deployment.",
-			cautions: report.Warn(report.CautionSideEffect, "Resuming also rolls out every other change made while it was paused.")}
+			cautions: report.Warn(report.CautionSideEffect, "Resuming also rolls out every other change made while it was paused."),
+			releases: "The pause of " + o.Title()}
 	case o.Kind == "StatefulSet":
 		return statefulSetRollout(c, o)
 	case c.Ended():
 		return followUp{}
-	case o.DaemonSet != nil && o.DaemonSet.Spec.UpdateStrategy.Type == appsv1.OnDeleteDaemonSetStrategyType:
-		return deleting("With updateStrategy OnDelete only a deleted pod is replaced.", c.Object)
-	case o.Kind == "ReplicaSet":
-		return deleting("A ReplicaSet does not replace its running pods.", c.Object)
+	case holdsUntilDeleted(o) != "":
+		return deletingFailed(c, o)
 	}
 	return followUp{}
+}
+
+// holdsUntilDeleted names what keeps a workload's pods on their template until they are deleted, or is "".
+func holdsUntilDeleted(o *facts.Workload) string {
+	switch {
+	case o.DaemonSet != nil && o.DaemonSet.Spec.UpdateStrategy.Type == appsv1.OnDeleteDaemonSetStrategyType,
+		o.StatefulSet != nil && o.StatefulSet.Spec.UpdateStrategy.Type == appsv1.OnDeleteStatefulSetStrategyType:
+		return "The updateStrategy OnDelete of " + o.Title()
+	case o.Kind == "ReplicaSet":
+		return o.Title() + ", which replaces no running pod,"
+	}
+	return ""
+}
+
+// deletingFailed deletes the failing pods of a workload that replaces none by itself. Ready replicas of one service must not go at
+// once, so these are left to the user.
+func deletingFailed(c *facts.Pod, o *facts.Workload) followUp {
+	why, pods := "With updateStrategy OnDelete only a deleted pod is replaced.", []*corev1.Pod{c.Object}
+	if o.Kind == "ReplicaSet" {
+		why = "A ReplicaSet does not replace its running pods."
+	} else if o.StatefulSet != nil {
+		pods = blockingPods(c, o, 0, true)
+	}
+	var later []string
+	for _, p := range failingAlike(c) {
+		switch {
+		case slices.Contains(pods, p):
+		case o.DaemonSet != nil || !facts.PodReady(p):
+			pods = append(pods, p)
+		default:
+			later = append(later, p.Name)
+		}
+	}
+	slices.SortFunc(pods, func(a, b *corev1.Pod) int { return strings.Compare(a.Name, b.Name) })
+	f := deleting(why, pods...)
+	if f.releases = holdsUntilDeleted(o); len(later) > 0 {
+		rest := fmt.Sprintf("When all pods are Ready again, delete %s too, one at a time.", check.Join(later))
+		f.why, f.byHand = check.Sentences(f.why, rest), check.Sentences(f.byHand, rest)
+	}
+	return f
+}
+
+// failingAlike are this pod, if it has not ended, and the replicas in which one of its containers last failed in the same way.
+var failingAlike = facts.OfPod(func(c *facts.Pod) []*corev1.Pod {
+	own := lastFailures(c.Object)
+	return slices.DeleteFunc(slices.Clone(facts.ReplicasOf(c)), func(p *corev1.Pod) bool {
+		alike := slices.ContainsFunc(lastFailures(p), func(f containerFailure) bool { return slices.Contains(own, f) })
+		return p != c.Object && (!alike || p.DeletionTimestamp != nil || revisionLabels(p) != revisionLabels(c.Object))
+	})
+})
+
+type containerFailure struct {
+	container, reason string
+	exitCode          int32
+}
+
+func lastFailures(pod *corev1.Pod) (failures []containerFailure) {
+	for _, k := range facts.ContainersOf(pod) {
+		if end := k.End(); end != nil && end.ExitCode != 0 {
+			failures = append(failures, containerFailure{k.Name, end.Reason, end.ExitCode})
+		}
+	}
+	return failures
+}
+
+// nextJob brings a change to a CronJob's next Job. With concurrencyPolicy Forbid, none starts while the present one keeps retrying.
+func nextJob(c *facts.Pod, o *facts.Workload) followUp {
+	const repeated = 2
+	f := followUp{why: "The next Job of " + o.Title() + " gets the change."}
+	if o.Meta == nil {
+		return f
+	}
+	cron := facts.FindNamed(c.Snap.CronJobs, o.Namespace, o.Name)
+	job := facts.FindNamed(c.Snap.Jobs, o.Namespace, metav1.GetControllerOfNoCopy(c.Object).Name)
+	if cron == nil || cron.Spec.ConcurrencyPolicy != batchv1.ForbidConcurrent || job == nil || jobIsOver(job) {
+		return f
+	}
+	failures := job.Status.Failed
+	for _, s := range slices.Concat(c.Object.Status.InitContainerStatuses, c.Object.Status.ContainerStatuses) {
+		failures += s.RestartCount
+	}
+	blocks := fmt.Sprintf("With concurrencyPolicy Forbid, it starts only after Job %s", job.Name)
+	if failures < repeated || job.Status.Succeeded > 0 { // it may still get its work done
+		f.why = check.Sentences(f.why, blocks+" has ended.")
+		return f
+	}
+	f.steps = change.Delete(change.Object{APIVersion: "batch/v1", Kind: "Job", Namespace: job.Namespace, Name: job.Name})
+	f.why, f.byHand = check.Sentences(f.why, blocks+", which keeps failing, is deleted."), "Delete Job "+job.Name+" afterwards, which keeps failing and blocks the next one."
+	f.cautions = report.Warn(report.CautionDataLoss, "Deleting Job "+job.Name+" ends its run, and deletes its pods with their logs.")
+	return f
+}
+
+func jobIsOver(job *batchv1.Job) bool {
+	return slices.ContainsFunc(job.Status.Conditions, func(c batchv1.JobCondition) bool {
+		return c.Status == corev1.ConditionTrue && c.Type != batchv1.JobSuspended
+	})
 }
 
 func deleting(why string, pods ...*corev1.Pod) followUp {
@@ -69,20 +168,29 @@ func statefulSetRollout(c *facts.Pod, o *facts.Workload) followUp {
 	}
 	strategy := set.Spec.UpdateStrategy
 	if strategy.Type == appsv1.OnDeleteStatefulSetStrategyType {
-		return deleting("With updateStrategy OnDelete only a deleted pod is replaced.", blockingPods(c, o, 0, true)...)
+		return deletingFailed(c, o)
+	}
+	if strategy.Type == appsv1.RecreateStatefulSetStrategyType { // it deletes all pods, whether they are ready or not
+		return followUp{}
 	}
 	var f followUp
 	index, partition := indexIn(set, c.Object), int32(0)
 	if strategy.RollingUpdate != nil {
 		partition = ptr.Deref(strategy.RollingUpdate.Partition, 0)
 	}
+	for _, p := range failingAlike(c) {
+		if other := indexIn(set, p); other >= 0 && index >= 0 {
+			index = min(index, other)
+		}
+	}
 	setPartition := func(to int32) change.Steps {
 		return change.MergePatch(o.Object, change.Field(to, "spec", "updateStrategy", "rollingUpdate", "partition"))
 	}
 	if index >= 0 && index < partition {
-		f = followUp{steps: setPartition(index), why: fmt.Sprintf("Its partition of %d keeps this pod on the old revision.", partition),
+		f = followUp{steps: setPartition(index), why: fmt.Sprintf("Its partition of %d keeps pod %s on the old revision.", partition, podAt(set, index)),
+			releases: fmt.Sprintf("The partition of %d in %s", partition, o.Title()),
 			byHand:   fmt.Sprintf("Also lower its partition from %d to %d.", partition, index),
-			cautions: report.Warn(report.CautionRestart, fmt.Sprintf("Lowering the partition to %d updates this pod and all above it.", index))}
+			cautions: report.Warn(report.CautionRestart, fmt.Sprintf("Lowering the partition to %d updates pod %s and all above it.", index, podAt(set, index)))}
 		partition = index
 	}
 	unready := blockingPods(c, o, partition, false)
@@ -97,7 +205,7 @@ func statefulSetRollout(c *facts.Pod, o *facts.Workload) followUp {
 	if unseen := int(set.Status.Replicas-set.Status.ReadyReplicas) - len(unready); unseen > 0 && len(facts.ReplicasOf(c)) < int(set.Status.Replicas) && partition == 0 {
 		d.why += fmt.Sprintf(" Delete its %s too.", check.Plural(unseen, "other unready pod"))
 	}
-	return followUp{f.steps.Then(d.steps), check.Sentences(f.why, d.why), check.Sentences(f.byHand, d.byHand), d.cautions.And(f.cautions), d.cautionsByHand.And(f.cautions)}
+	return followUp{f.steps.Then(d.steps), check.Sentences(f.why, d.why), check.Sentences(f.byHand, d.byHand), d.cautions.And(f.cautions), d.cautionsByHand.And(f.cautions), f.releases}
 }
 
 // blockingPods are the pods of a StatefulSet that are not ready, from an index on: each of them stops the rollout, and with
@@ -131,6 +239,14 @@ func indexIn(set *appsv1.StatefulSet, pod *corev1.Pod) int32 {
 		return int32(ordinal) - set.Spec.Ordinals.Start
 	}
 	return int32(ordinal)
+}
+
+// podAt is the inverse of [indexIn].
+func podAt(set *appsv1.StatefulSet, index int32) string {
+	if set.Spec.Ordinals != nil {
+		index += set.Spec.Ordinals.Start
+	}
+	return fmt.Sprintf("%s-%d", set.Name, index)
 }
 
 // stalled says why a rollout that needs no help has not replaced the pod, and where to look.

@@ -17,7 +17,7 @@ func (v *verdict) schedule(surge bool) {
 	perNode := o != nil && o.Kind == "DaemonSet"
 	bound := v.plan.delivery == inPlace || v.plan.node != "" || c.NamedNode() != ""
 	oneNodeOnly := bound || perNode || v.result.Spec.NodeSelector[corev1.LabelHostname] != ""
-	pinned := c.Node.Name != "" && oneNodeOnly
+	pinned := c.Node.Name != "" && oneNodeOnly && !v.placementChanges()
 	replaced := []*corev1.Pod{c.Object}
 	if v.plan.delivery == byRollout && !perNode {
 		replaced = facts.ReplicasOf(c)
@@ -65,6 +65,42 @@ func (v *verdict) schedule(surge bool) {
 	default:
 		v.unplaced, v.tooLarge = violation(nearest, nearestNode), tooLarge
 	}
+}
+
+// changesPlacement reports whether the template selects other nodes than the pod did. A DaemonSet's pod stays on its node, or has no
+// successor.
+func changesPlacement(c *facts.Pod, o *facts.Workload) bool {
+	return o.Kind != "DaemonSet" && slices.ContainsFunc(pendingOf(c).Fields, func(d facts.Difference) bool {
+		return d.Field == "nodeSelector" || d.Field == "affinity"
+	})
+}
+
+func (v *verdict) placementChanges() bool {
+	c, usesTemplate := v.intent.pod, v.plan.delivery == fromTemplate || v.plan.delivery == byRollout
+	return usesTemplate && facts.WorkloadOf(c) != nil && changesPlacement(c, facts.WorkloadOf(c))
+}
+
+// scheduleElsewhere is [verdict.schedule] for a template that selects other nodes than the running pod did.
+func (v *verdict) scheduleElsewhere() {
+	c, o := v.intent.pod, facts.WorkloadOf(v.intent.pod)
+	if len(c.CandidateNodes(v.result, false)) > 0 {
+		v.schedule(v.replacement.Surge)
+		return
+	}
+	for _, p := range facts.ReplicasOf(c) {
+		if isUnschedulable(p) && len(c.PendingFor(p, o).Fields) == 0 && !autoProvisioned(c, v.result) {
+			v.rejected = &policy.Violation{Reason: RolloutUnschedulable, By: "the rollout of " + o.Title(),
+				Detail: "is stuck: pod " + p.Name + " of the present template is Unschedulable"}
+			return
+		}
+	}
+	v.unplaced = &policy.Violation{Reason: NeedsAnotherNode, By: "the present template", Detail: "selects none of the nodes that were read"}
+}
+
+func isUnschedulable(pod *corev1.Pod) bool {
+	return slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
+		return c.Type == corev1.PodScheduled && c.Reason == corev1.PodReasonUnschedulable
+	})
 }
 
 // violation describes a misfit that depends on the node's pods.

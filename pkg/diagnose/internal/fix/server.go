@@ -2,7 +2,6 @@ package fix
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -20,25 +19,54 @@ import (
 const (
 	DeniedByAdmission      report.Reason = "DeniedByAdmission"
 	OverwrittenByAdmission report.Reason = "OverwrittenByAdmission"
+	// DeniedAtAnySize: no new pod of the workload is admitted, with or without the fix.
+	DeniedAtAnySize report.Reason = "DeniedAtAnySize"
+	DryRunFailed    report.Reason = "DryRunFailed"
+)
+
+// serverOutcome is the result of the API server's check.
+type serverOutcome int
+
+const (
+	// outcomeUnknown: no dry run was made, or it got no verdict from admission.
+	outcomeUnknown serverOutcome = iota
+	outcomeAdmitted
+	outcomeDeniedForSize
+	outcomeDeniedAtAnySize
 )
 
 // admission is what the API server's dry runs show of a fix. The zero value is a fix that it did not see.
 type admission struct {
-	// passed is CheckAPIServer or CheckAdmissionPolicies, and "" if the dry run of the pod says nothing. Then unknown may say why.
-	passed  report.CheckName
+	outcome serverOutcome
+	// denial explains either kind of denial, and denied is the request that showed it.
+	denial *facts.Denial
+	denied dryrun.Target
+	// failure is the error of a dry run of the pod that failed. unknown is why the outcome is not known, as a sentence.
+	failure *facts.Denial
 	unknown string
 	// unanswered: a request did not reach admission.
 	unanswered bool
-	// denial is set if the fix is denied, and denied is the request that showed it.
-	denial  *facts.Denial
-	denied  dryrun.Target
-	caution string
+	// oldPodAdmitted: the unchanged pod would be admitted in place of the one that runs.
+	oldPodAdmitted bool
+	caution        string
+	warnings       []string
 	// before and after are the admitted pods without and with the fix, as far as they are known. object is what the fix edits.
 	before, after *dryrun.Pod
 	object        change.Object
-	// wanted are the dry runs that have no result yet. searching: they belong to the search for a smaller size.
+	// wanted are the dry runs that have no result yet. searching: they are wanted although the fix does not lead.
 	wanted    []dryrun.Request
 	searching bool
+}
+
+// passed names the check that an admitted pod has passed. A quota's denial, even if it is set aside, returns no pod.
+func (a admission) passed() report.CheckName {
+	switch {
+	case a.outcome != outcomeAdmitted:
+		return ""
+	case a.after == nil:
+		return report.CheckAdmissionPolicies
+	}
+	return report.CheckAPIServer
 }
 
 // dryRunState is what a report keeps of an admission. Its fields are exported, so that callers can still compare reports.
@@ -107,7 +135,7 @@ func (v verdict) dryRun() (dryrun.Request, bool) {
 // targets are the requests that check a fix: those that it, or its controller, would make, and that the user may make.
 func (v verdict) targets(r dryrun.Request) (targets []dryrun.Target) {
 	access := facts.AccessOf(v.intent.pod.Node)
-	if v.plan.delivery != inPlace && access.Allowed("create", change.Pod(r.Object.Namespace, ""), "") != facts.No {
+	if v.plan.delivery != inPlace && v.mayCreatePods() {
 		targets = append(targets, dryrun.NewPod)
 	}
 	if len(r.Edits) == 0 {
@@ -123,6 +151,11 @@ func (v verdict) targets(r dryrun.Request) (targets []dryrun.Target) {
 		targets = append(targets, dryrun.Command)
 	}
 	return targets
+}
+
+func (v verdict) mayCreatePods() bool {
+	c := v.intent.pod
+	return facts.AccessOf(c.Node).Allowed("create", change.Pod(c.Object.Namespace, ""), "") != facts.No
 }
 
 // ask looks up the dry runs of a fix, or only those of some targets, and notes the ones that are still to be made.
@@ -144,7 +177,7 @@ func (v verdict) ask(only ...dryrun.Target) admission {
 			control := r
 			control.Edits = nil
 			a.judgePod(v, result, a.find(v.intent.pod, control))
-		} else if result != nil && a.denial == nil {
+		} else if result != nil && a.outcome != outcomeDeniedForSize {
 			a.judgeCommand(v, result)
 		}
 	}
@@ -160,38 +193,76 @@ func (a *admission) find(c *facts.Pod, r dryrun.Request) *dryrun.Result {
 	return result
 }
 
-// judgePod compares the dry run of the new pod with that of the unchanged one.
+// judgePod reads the dry run of the new pod. That of the unchanged pod, the control, shows whether a denial is about the fix.
 func (a *admission) judgePod(v verdict, result, control *dryrun.Result) {
-	if result == nil || control == nil {
+	if control == nil {
 		return
 	}
-	if a.before = control.Pod; result.Verdict != dryrun.Denied {
+	a.before, a.oldPodAdmitted = control.Pod, v.admitsUnchanged(control)
+	if result == nil { // until it is known, what stops the unchanged pod stops this one too
+		if blocks := control.Verdict == dryrun.Failed || deniedByPolicy(control); !blocks {
+			return
+		}
+		result, a.searching = control, true
+	}
+	if result.Verdict != dryrun.Denied {
 		a.record(result)
 		return
 	}
-	d := new(facts.DenialOf(result.Message))
-	sameAsControl := control.Verdict == dryrun.Denied && control.Message == result.Message
-	switch {
-	case a.explainedLocally(v, d):
-	case sameAsControl && !a.deniesPresentSize(v):
-		a.unknown = "The dry run says nothing about this fix: the unchanged pod is denied too."
-		a.caution = fmt.Sprintf("%s denies even the unchanged pod in your dry run: %s. If it denies the controller too, no new pod starts.", check.Sentence(d.By), quoted(d))
-	default:
-		a.denial, a.denied = d, dryrun.NewPod
+	d := facts.DenialOf(result.Message)
+	if d.ByLimitRange && deniedByPolicy(control) { // the LimitRange hides the policy that comes after it
+		d = facts.DenialOf(control.Message)
 	}
+	if a.setAside(v, d) {
+		a.warn(result)
+		return
+	}
+	a.outcome, a.denial, a.denied = outcomeDeniedForSize, &d, dryrun.NewPod
+	if !deniedByPolicy(control) || d.ByQuota {
+		return
+	}
+	// Of several webhooks that deny a pod, the API server reports the fastest.
+	ofControl := facts.DenialOf(control.Message)
+	if otherRule := ofControl.By == d.By && ofControl.Says != d.Says; !otherRule && !a.deniesPresentSize(v) {
+		a.outcome = outcomeDeniedAtAnySize
+	}
+}
+
+// deniedByPolicy reports whether a dry run was denied by anything but a bound that a fix can raise.
+func deniedByPolicy(result *dryrun.Result) bool {
+	if result.Verdict != dryrun.Denied {
+		return false
+	}
+	d := facts.DenialOf(result.Message)
+	return !d.ByQuota && !d.ByLimitRange
+}
+
+// admitsUnchanged reports whether the control shows that a pod of the present template can take the place of the one that runs.
+func (v verdict) admitsUnchanged(control *dryrun.Result) bool {
+	if control.Verdict != dryrun.Denied {
+		return control.Verdict == dryrun.Admitted
+	}
+	return exceeded(facts.DenialOf(control.Message)).Fits(policy.Replacement{Old: v.replacement.Old, Removed: 1, Created: 1}, nil)
+}
+
+func exceeded(d facts.Denial) policy.Exceeded {
+	return policy.Exceeded{Requested: d.Requested, Used: d.Used, Limited: d.Limited}
 }
 
 // judgeCommand reads the dry run of the fix's own request. A resize is the only one that returns a pod.
 func (a *admission) judgeCommand(v verdict, result *dryrun.Result) {
 	resizes := v.plan.delivery == inPlace
 	a.unanswered = a.unanswered || result.Verdict == dryrun.Forbidden || result.Verdict == dryrun.Failed
-	if result.Verdict == dryrun.Denied {
-		if d := new(facts.DenialOf(result.Message)); !resizes || !a.explainedLocally(v, d) {
-			a.denial, a.denied = d, dryrun.Command
+	switch {
+	case result.Verdict == dryrun.Denied:
+		if d := facts.DenialOf(result.Message); !resizes || !a.setAside(v, d) {
+			a.outcome, a.denial, a.denied = outcomeDeniedForSize, &d, dryrun.Command
 		}
-	} else if resizes {
+	case resizes:
 		a.before = resourcesOf(&v.intent.pod.Object.Spec)
 		a.record(result)
+	default:
+		a.warn(result)
 	}
 }
 
@@ -200,22 +271,34 @@ func (a *admission) record(result *dryrun.Result) {
 	a.unanswered = result.Verdict != dryrun.Admitted
 	switch {
 	case result.Verdict == dryrun.Admitted && result.Pod != nil:
-		a.passed, a.after = report.CheckAPIServer, result.Pod
+		a.outcome, a.after = outcomeAdmitted, result.Pod
+		a.warn(result)
 	case result.Verdict == dryrun.Forbidden:
 		a.unknown = "The dry run needs the permission to " + check.Cut(result.Message, maxQuoted) + "."
 	default:
+		a.failure = new(facts.DenialOf(result.Message))
 		a.unknown = "The dry run failed: " + strings.TrimSuffix(check.Cut(result.Message, maxQuoted), ".") + "."
 	}
 }
 
-// explainedLocally handles a denial that the real pod does not meet, because the old pod is gone by then or the fix raises the bound.
+// warn keeps the API server's warnings. It repeats those about a pod for the workload's template.
+func (a *admission) warn(result *dryrun.Result) {
+	const maxWarnings = 3
+	for _, text := range result.Warnings {
+		if !slices.Contains(a.warnings, text) && len(a.warnings) < maxWarnings {
+			a.warnings = append(a.warnings, text)
+		}
+	}
+}
+
+// setAside handles a denial that the real pod does not meet, because the old pod is gone by then or the fix raises the bound.
 // ResourceQuota is the last admission plugin, so every policy has admitted a pod that it denies.
-func (a *admission) explainedLocally(v verdict, d *facts.Denial) bool {
-	switch modelled := slices.Contains(v.passed, report.CheckResourceQuotas); {
-	case d.ByQuota && (modelled || !v.oldPodSurvives):
-		a.passed = report.CheckAdmissionPolicies
+func (a *admission) setAside(v verdict, d facts.Denial) bool {
+	switch raised := v.intent.policies; {
+	case d.ByQuota && exceeded(d).Fits(v.replacement, raised.hardOf(d.Quota)):
+		a.outcome = outcomeAdmitted
 		return true
-	case d.ByLimitRange && v.intent.policies != nil:
+	case d.ByLimitRange && raised != nil:
 		a.unknown = "The present LimitRange ends the dry run before them."
 		return true
 	}
@@ -258,8 +341,11 @@ func (a admission) violation(name corev1.ResourceName) *policy.Violation {
 
 // describe says who has checked the new pod, and what nobody has.
 func (a admission) describe(passed []report.CheckName) string {
-	if a.passed != "" {
+	switch a.passed() {
+	case report.CheckAPIServer:
 		return report.PassedText(passed)
+	case report.CheckAdmissionPolicies:
+		return check.Sentences(report.PassedText(passed), "A quota ended the dry run, so changes by mutating webhooks were not checked.")
 	}
 	return check.Sentences(report.PassedText(passed), "Admission policies were not checked.", a.unknown)
 }

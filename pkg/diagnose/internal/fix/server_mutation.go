@@ -21,14 +21,14 @@ const mutator = "a mutating webhook or policy"
 
 // withAdmission adds the API server's answer to a verdict. A pod that admission has changed is checked again as it was admitted.
 func withAdmission(v verdict, answer admission) verdict {
-	if answer.denial != nil {
+	if answer.outcome == outcomeDeniedForSize {
 		name, _ := v.intent.mostRaised()
 		v.server, v.rejected = answer, answer.violation(name)
 		return v
 	}
 	if answer.after == nil {
 		v.server = answer
-		return v
+		return v.withBlocker()
 	}
 	predicted := amountsOf(resourcesOf(&v.result.Spec))
 	if v.rejected = v.overwritten(answer.after, predicted); v.rejected != nil {

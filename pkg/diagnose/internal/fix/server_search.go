@@ -23,7 +23,10 @@ func onServer(v verdict) (asked verdict, instead *verdict) {
 	if v.rejected != nil {
 		return v, nil
 	}
-	if v = withAdmission(v, v.ask()); v.server.denial == nil {
+	if v = withAdmission(v, v.ask()); v.server.outcome != outcomeDeniedForSize {
+		return v, nil
+	}
+	if len(v.server.wanted) > 0 { // so far, only the unchanged pod is known to be denied
 		return v, nil
 	}
 	s := search{denied: v}
@@ -80,6 +83,9 @@ func (s *search) run() *verdict {
 		}
 		amount := facts.Quantity(name, steps*sizes.step)
 		summary := fmt.Sprintf("Raise %ss.%s to %s, the most that %s admitted in a dry run.", sizes.kind, name, &amount, from.rejected.By)
+		if from.server.denial.ByQuota {
+			summary = fmt.Sprintf("Raise %ss.%s to %s, the most that %s allows.", sizes.kind, name, &amount, from.rejected.By)
+		}
 		if v, passes := s.try(cutTo(sizes, steps, summary, from.rejected)); passes {
 			best, low = &v, steps
 		} else {
@@ -104,7 +110,7 @@ func (s *search) try(v verdict) (_ verdict, passes bool) {
 		return v, false
 	}
 	v = withAdmission(v, answer)
-	return v, v.rejected == nil
+	return v, v.rejected == nil && answer.outcome != outcomeDeniedAtAnySize
 }
 
 // confirm makes the other request too.

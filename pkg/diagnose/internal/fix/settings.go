@@ -29,6 +29,18 @@ func Tune(c *facts.Pod, summary string, want change.Resources, program Program) 
 	return in.remedy()
 }
 
+// SetsProgram reports whether a remedy still changes a setting of the program. The route drops an edit that the template already has,
+// and the risks of the wanted value go with it.
+func SetsProgram(r check.Remedy) bool {
+	in, routed := r.Intent.(*intent)
+	if !routed || len(r.Settings) > 0 {
+		return len(r.Settings) > 0
+	}
+	p := in.plan()
+	inWords := p.delivery == unknownDelivery && len(in.want.Env) > 0 && len(p.steps.Edits()) > 0
+	return !p.made && (len(p.applies.Env) > 0 || inWords)
+}
+
 // Managed reports whether a tool or an operator would overwrite an edit of the pod's workload.
 func Managed(c *facts.Pod) bool {
 	o := facts.WorkloadOf(c)

@@ -78,6 +78,9 @@ func (in intent) editTemplate(o *facts.Workload, edit change.Steps) plan {
 	next := followUpOf(in.pod, o)
 	p := plan{summary: check.Sentences(in.summary, next.why), cautions: next.cautions, steps: edit.Then(next.steps), delivery: byRollout, applies: in.want}
 	if where := in.pod.SourceOf(o); where != "" {
+		if patch := in.pod.PostRendererOf(o, in.want.Container); patch != "" && len(in.want.Own.Requests)+len(in.want.Own.Limits) > 0 {
+			where = patch + ", which overrides the values"
+		}
 		p.summary, p.steps = in.pasteIn(where), edit.InSource()
 		if next.byHand != "" {
 			p.steps = p.steps.Then(change.ByHand(next.byHand))
@@ -194,6 +197,9 @@ func (in intent) metByNewDefault() bool {
 func notRolledOut(c *facts.Pod, o *facts.Workload, alreadyFixed string) plan {
 	switch {
 	case o.Kind == "CronJob":
+		if next := followUpOf(c, o); len(next.steps) > 0 {
+			return plan{summary: check.Sentences(alreadyFixed, next.why), short: "delete the failing Job", cautions: next.cautions, steps: next.steps, delivery: fromTemplate}
+		}
 		return plan{summary: alreadyFixed + " Its next Job gets that.", short: "wait for the next Job", delivery: fromTemplate}
 	case c.Ended():
 		return leftOver(c, alreadyFixed)
@@ -234,13 +240,14 @@ func (in intent) newerReplica() string {
 	if !c.Ended() || has(c.Object) {
 		return ""
 	}
-	revision := func(p *corev1.Pod) string {
-		return p.Labels[appsv1.DefaultDeploymentUniqueLabelKey] + p.Labels[appsv1.ControllerRevisionHashLabelKey]
-	}
-	if newest := c.NewestReplica(); revision(newest) != revision(c.Object) && has(newest) {
+	if newest := c.NewestReplica(); revisionLabels(newest) != revisionLabels(c.Object) && has(newest) {
 		return newest.Name
 	}
 	return ""
+}
+
+func revisionLabels(p *corev1.Pod) string {
+	return p.Labels[appsv1.DefaultDeploymentUniqueLabelKey] + p.Labels[appsv1.ControllerRevisionHashLabelKey]
 }
 
 // limitDropped reports whether a limit that the template lacks was removed by a newer revision, and not set by a LimitRange.

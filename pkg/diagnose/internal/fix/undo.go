@@ -44,7 +44,8 @@ func (u Undoer) Undo(steps change.Steps, cautions report.Cautions, settings ...r
 	}
 	cautions = cautions.Warn(report.CautionNoUndo, strings.Join(undo.Unknown, " "))
 	back := u.store.withoutReplacedPods(steps, undo.Steps)
-	out.Command, out.Edits, out.Condition = back.String(), back.Edits(), strings.Join(undo.Conditions, " ")
+	back, order := u.store.inOrder(steps, back)
+	out.Command, out.Edits, out.Condition = back.String(), back.Edits(), check.Sentences(append(undo.Conditions, order)...)
 	return out, cautions
 }
 
@@ -75,11 +76,7 @@ type stored struct{ s *snapshot.Snapshot }
 func (st stored) withoutReplacedPods(fix, undo change.Steps) change.Steps {
 	rolled := map[change.Object]bool{}
 	for _, e := range fix.Edits() {
-		restores := func(step change.Step) bool { // nothing does if the template stays as it is
-			editsObject := len(step.Edits) > 0 && step.Edits[0].Object == e.Object
-			return editsObject || change.Rollout("undo", e.Object).Equal(change.Steps{step})
-		}
-		if e.RollsOut() && slices.ContainsFunc(undo, restores) {
+		if e.RollsOut() && restores(undo, e.Object) {
 			rolled[e.Object] = true
 		}
 	}
@@ -94,6 +91,14 @@ func (st stored) withoutReplacedPods(fix, undo change.Steps) change.Steps {
 		}
 		ref, _ := workload.Of(&pod.ObjectMeta)
 		return rolled[facts.ObjectOf(ref)]
+	})
+}
+
+// restores reports whether an undo restores a workload. None does if the fix leaves its template as it is.
+func restores(undo change.Steps, o change.Object) bool {
+	return slices.ContainsFunc(undo, func(step change.Step) bool {
+		editsObject := len(step.Edits) > 0 && step.Edits[0].Object == o
+		return editsObject || change.Rollout("undo", o).Equal(change.Steps{step})
 	})
 }
 

@@ -8,7 +8,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -92,18 +91,19 @@ func (v *Verdict) denied() bool {
 	const quotaLag, longestWait = 3 * time.Second, 2 * time.Minute
 	l := v.log
 	quiet := later(l.Quiet, l.Progressed)
-	quotaStaysFull := l.deniedAt.After(quiet.Add(quotaLag)) || l.Now.Sub(quiet) >= longestWait
-	if l.RolledOut.IsZero() && (l.denial.Lasting || (l.denial.ByQuota && quotaStaysFull)) {
+	quotaStaysFull := l.denial.ByQuota && l.deniedAt.After(quiet.Add(quotaLag))
+	persists := l.denial.By != "" && l.Now.Sub(quiet) >= longestWait
+	if l.RolledOut.IsZero() && (l.denial.Lasting || quotaStaysFull || persists) {
 		v.fail(RolloutStuck, nil, nil)
 	}
 	return v.Final
 }
 
-// aboutAmounts matches a denial that names requests or limits.
-var aboutAmounts = lazyregexp.New(`(?i)memory|cpu|limit|resources|\bqos\b|[0-9][MG]i\b`)
-
 // deniedFor reports whether a changed field can be what a policy denies.
 func (v *Verdict) deniedFor(d facts.Difference) bool {
+	if d.Kind == facts.OfResources {
+		return v.log.denial.AboutAmounts()
+	}
 	resized := slices.ContainsFunc(v.changes, func(o facts.Difference) bool { return o.Kind == facts.OfResources })
-	return d.Kind == facts.OfResources || !resized || !aboutAmounts().MatchString(v.log.denial.Says)
+	return !resized || !v.log.denial.AboutAmounts()
 }

@@ -44,6 +44,9 @@ func (v *Verdict) headline() string {
 		return fmt.Sprintf("memory of container %s still grows %s", v.Container.Name, perMinute(g))
 	case NotMeasured:
 		return fmt.Sprintf("no restart in %s, but %s was not measured", v.covered(), v.unmeasured())
+	case PodVanished:
+		latest := v.log.pods(true)
+		return "pod " + latest[slices.IndexFunc(latest, hasVanished)].Name + " was deleted between two readings, so it may have failed unseen"
 	case StillRunning:
 		return "still running after " + v.covered() + ", without a failure"
 	case NotRunYet:
@@ -117,6 +120,8 @@ func (v *Verdict) next() check.Remedy {
 		return v.nextRun()
 	case Interrupted:
 		return check.Remedy{Summary: "Verify again, and let it finish. Out-of-memory lines in the logs are read last.", Steps: v.command(0)}
+	case PodVanished:
+		return check.Remedy{Summary: "Verify again, at a time when nothing deletes or evicts the pods.", Steps: v.command(0)}
 	case NotMeasured:
 		return check.Remedy{Summary: "Verify again with permission to get nodes/proxy or to create pods/exec (--access=exec), or with history from Prometheus (--since)."}
 	case RolloutIncomplete:

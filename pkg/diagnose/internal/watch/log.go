@@ -91,6 +91,8 @@ type Pod struct {
 	Ready     bool `json:"ready,omitempty"`
 	// LostReadiness: it was Ready after the rollout, and then was not.
 	LostReadiness bool `json:"lostReadiness,omitempty"`
+	// Vanished: after the rollout, it was live at one reading and gone at the next, so nothing shows how it ended.
+	Vanished bool `json:"vanished,omitempty"`
 	// Waiting is why it does not start, as its status has it. Initializing: an init container runs, or a startup probe has not passed yet.
 	Waiting      string `json:"waiting,omitempty"`
 	Initializing bool   `json:"initializing,omitempty"`
@@ -228,6 +230,7 @@ func (l *Log) Observe(s *snapshot.Snapshot, o *facts.Workload, pods []corev1.Pod
 }
 
 func (l *Log) observePods(pods []corev1.Pod) {
+	l.observeVanished(pods)
 	for i := range l.Pods {
 		l.Pods[i].Live = false
 	}
@@ -241,6 +244,24 @@ func (l *Log) observePods(pods []corev1.Pod) {
 		becameUnready := wasReady && p.Live && !p.Ready
 		if becameUnready && !l.RolledOut.IsZero() && pods[i].Spec.RestartPolicy == corev1.RestartPolicyAlways {
 			p.LostReadiness = true
+		}
+	}
+}
+
+// observeVanished marks the pods that are gone without having been seen terminating, apart from those that a scale-down explains.
+func (l *Log) observeVanished(pods []corev1.Pod) {
+	if l.RolledOut.IsZero() || l.Rollout.Batch || l.closed {
+		return
+	}
+	live := slices.DeleteFunc(l.pods(true), func(p *Pod) bool { return !p.Live })
+	surplus := len(live) - int(l.Rollout.Wanted)
+	exists := make(map[types.UID]bool, len(pods))
+	for i := range pods {
+		exists[pods[i].UID] = true
+	}
+	for _, p := range live {
+		if !exists[p.UID] {
+			p.Vanished, surplus = surplus <= 0, surplus-1
 		}
 	}
 }

@@ -200,9 +200,15 @@ func (v *Verdict) conclude(runs []run) {
 		v.Reason, v.Final, v.Pod, v.Container = NotMeasured, true, r.pod, r.Container
 		return
 	}
+	if slices.ContainsFunc(v.log.pods(true), hasVanished) {
+		v.Reason, v.Final = PodVanished, true
+		return
+	}
 	v.State, v.Reason, v.Final = report.StateFixed, NoFailure, true
 }
 
 func (r run) countsPeriods() bool {
 	return (r.Stored != nil && r.Stored.Periods > 0) || slices.ContainsFunc(r.Samples, func(s Sample) bool { return s.HasPeriods })
 }
+
+func hasVanished(p *Pod) bool { return p.Vanished }

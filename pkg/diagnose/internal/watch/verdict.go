@@ -39,6 +39,7 @@ const (
 	StillRunning      report.Reason = "StillRunning"
 	StillGrowing      report.Reason = "StillGrowing"
 	TooShort          report.Reason = "TooShort"
+	PodVanished       report.Reason = "PodVanished"
 	NotMeasured       report.Reason = "NotMeasured"
 )
 

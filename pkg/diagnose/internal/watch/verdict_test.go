@@ -239,3 +239,20 @@ func TestPeakOfFinishedContainer(t *testing.T) {
 		}
 	}
 }
+
+func TestDenialBlamesResourcesOnlyIfItNamesThem(t *testing.T) {
+	for message, want := range map[string]string{
+		`admission webhook "caps" denied the request: the memory limit is too high`:                           report.StateWorse,
+		`pods "a" is forbidden: exceeded quota: team, requested: memory=2, used: memory=2, limited: memory=3`: report.StateWorse,
+		`admission webhook "resource-limits" denied the request: the label team is required`:                  report.StateFailing,
+		`pods "a" is forbidden: violates PodSecurity "restricted:latest": runAsNonRoot != true`:               report.StateFailing,
+		`failed calling webhook "limits.example.com": connection refused`:                                     report.StateFailing,
+	} {
+		l := raised(3*time.Minute, nil)
+		l.Pods, l.RolledOut, l.denial = nil, time.Time{}, facts.DenialOf(message)
+		l.Rollout = facts.Rollout{Revision: "new", Wanted: 1, Refused: message}
+		if v := l.Judge(); v.State != want || v.Reason != RolloutStuck || !v.Final {
+			t.Errorf("%s: %s, %s", message, v.State, v.Reason)
+		}
+	}
+}

@@ -119,7 +119,7 @@ func (v *Verdict) keepsPodsOut(d facts.Difference) bool {
 		return v.deniedFor(d)
 	}
 	if v.Pod == nil {
-		return raised && v.log.Rollout.Refused != ""
+		return raised && facts.DenialOf(v.log.Rollout.Refused).AboutAmounts()
 	}
 	return d.Kind == facts.OfPlacement || (raised && v.log.setsRequest(d))
 }

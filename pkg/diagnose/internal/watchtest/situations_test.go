@@ -92,6 +92,7 @@ func TestSituations(t *testing.T) {
 		"the only pod is replaced by a Pending one": {kind: deploy, want: "too-early RolloutIncomplete", within: 2 * m, edit: func(r *run, _, _ *template) {
 			r.replicas, r.eviction, r.full, r.options.For = 1, 4*tick, true, m
 		}},
+		"a pod is gone between two readings": {kind: deploy, want: "too-early PodVanished", command: "verify deploy/web", edit: func(r *run, _, _ *template) { r.eviction = 2 * m }},
 		"a crash months after a limit was lowered": {kind: deploy, want: "failing Restarted", command: "logs", edit: func(r *run, old, latest *template) {
 			old.limit, latest.image, latest.applied, r.outage = 1024, "app:2", -90*24*h, m
 		}},

@@ -8,6 +8,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	resourcehelper "k8s.io/component-helpers/resource"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
 // Replacement is the moment of a rollout at which it uses most quota.
@@ -72,6 +74,79 @@ func Quotas(r Replacement, quotas []corev1.ResourceQuota) *Violation {
 		}
 	}
 	return nil
+}
+
+// Charged returns the quotas as they are once another workload's pods were replaced.
+func Charged(quotas []corev1.ResourceQuota, r Replacement) []corev1.ResourceQuota {
+	before, after := usage(r.Old), usage(r.New)
+	quotas = slices.Clone(quotas)
+	for i := range quotas {
+		q := &quotas[i]
+		if !inScope(r.New, q) {
+			continue
+		}
+		q.Status.Used = q.Status.Used.DeepCopy()
+		for key, used := range q.Status.Used {
+			if each := after[key]; each.Cmp(before[key]) > 0 {
+				used.Add(times(each, r.Created))
+				used.Sub(times(before[key], r.Created))
+				q.Status.Used[key] = used
+			}
+		}
+	}
+	return quotas
+}
+
+// Exceeded are the figures with which a quota denied one more pod, each as "limits.memory=1Gi,pods=1".
+type Exceeded struct{ Requested, Used, Limited string }
+
+// Fits reports whether the figures show room for a replacement. raised are the hard limits that the fix sets first, or nil.
+func (e Exceeded) Fits(r Replacement, raised corev1.ResourceList) bool {
+	requested, used, limited := parseFigures(e.Requested), parseFigures(e.Used), parseFigures(e.Limited)
+	before := usage(r.Old)
+	for key, each := range requested {
+		inUse, known := used[key]
+		most, bounded := limited[key]
+		if !known || !bounded {
+			return false
+		}
+		if hard, set := raised[key]; set {
+			most = hard
+		}
+		first, all := inUse.DeepCopy(), inUse.DeepCopy()
+		first.Add(each)
+		if (r.Surge || r.InPlace) && first.Cmp(most) > 0 {
+			return false
+		}
+		// A quota that uses less than the old pods do does not count them. The denial of a resize has only the increase.
+		if freed := times(before[key], r.Removed); freed.Cmp(inUse) <= 0 && !r.InPlace {
+			all.Sub(freed)
+		}
+		if all.Add(times(each, r.Created)); all.Cmp(most) > 0 {
+			return false
+		}
+	}
+	return len(requested) > 0
+}
+
+// figure has no exponent, which can take the parser of quantities forever.
+var figure = lazyregexp.New(`^([^=\s]{1,320})=([0-9]{1,19}(?:\.[0-9]{1,9})?(?:[numk]|[KMGTPE]i?)?)$`)
+
+// parseFigures is nil unless it understands all of them.
+func parseFigures(text string) corev1.ResourceList {
+	list := corev1.ResourceList{}
+	for part := range strings.SplitSeq(text, ",") {
+		m := figure().FindStringSubmatch(part)
+		if m == nil {
+			return nil
+		}
+		q, err := resource.ParseQuantity(m[2])
+		if err != nil {
+			return nil
+		}
+		list[corev1.ResourceName(m[1])] = q
+	}
+	return list
 }
 
 // usage is what one running pod is charged, by the keys of spec.hard.

@@ -13,6 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/values"
 	"github.com/noderes/kubectl-noderes/pkg/internal/writers"
 	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
 // locator finds the keys for the parts of one edit.
@@ -74,13 +75,16 @@ func (l *locator) sure(m values.Match, what string) bool {
 
 func (l *locator) resize(r resize) {
 	target := l.object.target(r.container)
+	if l.inPostRenderer(target, r) {
+		return
+	}
 	m, searched := l.search(func(o values.Outline) values.Match { return o.Resources(target) })
 	if !searched || !l.sure(m, "the resources of container "+r.container) {
 		return
 	}
 	l.compareImage(r.container, m.Entries[0])
 	key := m.Entries[0].Path
-	sharedWith := check.Noun(len(m.Shared), "container") + " " + check.Join(m.Shared)
+	sharedWith, workloads := check.Noun(len(m.Shared), "container")+" "+check.Join(m.Shared), l.sharingWorkloads(r.container)
 	switch {
 	case m.Entries[0].Parameter:
 		l.byHand("Change the parameters below %s in %s, which override its values.", key, l.object.Manager.Release())
@@ -89,7 +93,13 @@ func (l *locator) resize(r resize) {
 	case len(m.Shared) > 0 && lowersLimit(r):
 		l.chart.uncertain = true
 		l.byHand("Key %s also sets the limits of %s. Lower it only if that needs no more.", key, sharedWith)
+	case workloads != "" && lowersLimit(r):
+		l.chart.uncertain = true
+		l.byHand("Key %s seems to set the limits of %s too. Lower it only if that needs no more.", key, workloads)
 	default:
+		if workloads != "" {
+			l.remedy.Warn(report.CautionRestart, fmt.Sprintf("Key %s seems to set the resources of %s too, which the upgrade then resizes and restarts.", key, workloads))
+		}
 		l.write(key, values.Replacing(r.old, r.new), values.Replacing(r.new, r.old))
 		l.keepAmounts(r)
 		if len(m.Shared) > 0 {
@@ -99,6 +109,39 @@ func (l *locator) resize(r resize) {
 			l.remedy.Warn(report.CautionSideEffect, fmt.Sprintf("Key %s is a default for the other containers of the release too.", key))
 		}
 	}
+}
+
+// inPostRenderer reports whether a patch of the HelmRelease sets the resources, so that no value can change them.
+func (l *locator) inPostRenderer(target values.Target, r resize) bool {
+	patch := l.object.PostRenderer(target)
+	if patch == nil {
+		return false
+	}
+	place := patch.Path.String() + " of " + l.object.Manager.Release()
+	if patch.BySelector {
+		l.remedy.Warn(report.CautionReverted, "If the selector of "+place+" matches "+l.object.title()+", that patch overrides the values. Change the resources there instead.")
+		return false
+	}
+	l.byHand("Change the resources of container %s in %s, as listed above.", r.container, place)
+	return true
+}
+
+// sharingWorkloads names the release's other workloads that seem to take their resources from the same key.
+func (l *locator) sharingWorkloads(container string) string {
+	kind, isWorkload := workload.Selectable(l.object.Kind)
+	if !isWorkload {
+		return ""
+	}
+	var titles []string
+	for w := range facts.WorkloadsOfKind(l.snap, kind) {
+		if w.Object != l.object.Object {
+			continue
+		}
+		for _, other := range l.sources().Sharers(l.snap, &w, container) {
+			titles = append(titles, other.Title())
+		}
+	}
+	return check.Join(slices.Compact(titles))
 }
 
 func lowersLimit(r resize) bool {

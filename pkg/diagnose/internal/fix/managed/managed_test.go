@@ -16,6 +16,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/values"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
 const (
@@ -122,6 +123,10 @@ func routeCases() []routeCase {
 	imageBy := func(manager string) string { return strings.Replace(edited(helm3, image), "kubectl-set", manager, 1) }
 	atRoot, inlineChart := `{"resources":`+raised+`}`, "{chart: store, helm: {valuesObject: {resources: "+block+"}}}"
 	twice := strings.Replace(application("[{chart: store, helm: {releaseName: canary, valuesObject: {resources: "+block+"}}}, {chart: store}]"), "source:", "sources:", 1)
+	const worker = "{apiVersion: apps/v1, kind: Deployment, metadata: {name: shop-worker, namespace: ns, " + byHelm + "}, spec: {template: {spec: {containers: [" + container + "]}}}}"
+	postRendered := func(patch string) string {
+		return "{apiVersion: helm.toolkit.fluxcd.io/v2, kind: HelmRelease, metadata: {name: shop, namespace: flux}, spec: {values: {resources: " + block + "}, postRenderers: [{kustomize: {patches: [" + patch + "]}}]}}"
+	}
 	const initContainer = "{name: copy, resources: " + block + "}"
 	budget := check.Remedy{Steps: change.MergePatch(change.PodDisruptionBudget("ns", "shop-web"), json.RawMessage(`{"spec":{"minAvailable":null,"maxUnavailable":1}}`)).InSource()}
 	return []routeCase{
@@ -148,7 +153,18 @@ func routeCases() []routeCase {
 		{name: "an edited image under Helm 4", metadata: edited(helm4, image), values: "resources: BLOCK", keys: "resources", yaml: atRoot, manual: "image shop:2", warns: "conflict"},
 		{name: "the tag that runs", metadata: byHelm, values: "{image: {repository: shop, tag: 2}, resources: BLOCK}", keys: "resources", yaml: atRoot, aid: upgrade},
 		{name: "a tag that a file would make a float", metadata: byHelm, values: "{resources: BLOCK, job: {image: {tag: 1234567}}, db: {imageTag: '1234567'}, user: 1234567}",
-			keys: "resources", yaml: atRoot, aid: upgrade + " --set job.image.tag=1234567"},
+			keys: "resources", yaml: atRoot, aid: upgrade + " --set job.image.tag=1234567,user=1234567"},
+		{name: "numbers that no command repeats", metadata: byHelm, values: "{resources: BLOCK, password: 12345678, env: [{name: MAX, value: 10485760}]}",
+			keys: "resources", yaml: atRoot, aid: upgrade, warns: "env[0].value and password"},
+		{name: "another workload with the key", metadata: byHelm, values: "resources: BLOCK", object: worker, keys: "resources", yaml: atRoot, aid: upgrade, warns: "Deployment shop-worker"},
+		{name: "a key of two workloads is not lowered", metadata: byHelm, values: "resources: BLOCK", object: worker, remedy: editing(change.Resources{Own: memory("64Mi")}),
+			keys: "resources", manual: "Deployment shop-worker"},
+		{name: "a JSON patch after rendering", metadata: byFlux, manual: "spec.postRenderers[0].kustomize.patches[0]",
+			object: postRendered(`{target: {kind: StatefulSet, name: 'shop-.*'}, patch: '[{op: add, path: /spec/template/spec/containers/0/resources}]'}`)},
+		{name: "a strategic patch after rendering", metadata: byFlux, manual: "spec.postRenderers[0].kustomize.patches[0]",
+			object: postRendered(`{patch: '{kind: StatefulSet, metadata: {name: shop-web}, spec: {template: {spec: {containers: [{name: app, resources: {}}]}}}}'}`)},
+		{name: "a patch of another workload", metadata: byFlux, keys: "resources", field: "spec.values", yaml: atRoot,
+			object: postRendered(`{target: {name: db}, patch: '[{op: add, path: /spec/template/spec/containers/0/resources}]'}`)},
 		{name: "what a release does not record", metadata: byHelm, values: "resources: BLOCK", keys: "resources", yaml: atRoot, aid: upgrade, manual: "--post-renderer", warns: "pending"},
 		{name: "another image of unknown origin", metadata: byHelm, values: "{image: 'shop:3', resources: BLOCK}", keys: "resources", yaml: atRoot, manual: "image shop:2", warns: "image shop:2"},
 		{name: "an image that another program has set", metadata: imageBy("k9s"), values: "{image: 'shop:3', resources: BLOCK}", keys: "resources", yaml: atRoot, manual: "image shop:2"},
@@ -231,9 +247,16 @@ func TestRoute(t *testing.T) {
 			r, _ := NewRouter(c.snapshot(t), c.remedy.Steps).Route(subject, c.remedy)
 			out := r.Output()
 			v := *cmp.Or(r.Values, &report.Values{})
-			var manual, aid, undoCommand string
+			var manual, aid, preview, undoCommand string
 			for _, step := range out.Procedure {
-				manual, aid = manual+step.Manual+"\n", aid+step.Command
+				if manual += step.Manual + "\n"; isPreview(step) {
+					preview = step.Command
+				} else {
+					aid += step.Command
+				}
+			}
+			if strings.Contains(aid, "helm upgrade") && !strings.Contains(preview, aid+" --dry-run=server") {
+				t.Errorf("the preview\n%s\nis not of the upgrade\n%s", preview, aid)
 			}
 			if i := slices.IndexFunc(r.Steps, func(s change.Step) bool { return len(s.Undo) > 0 }); i >= 0 && c.undoCommand != "" {
 				undoCommand = r.Steps[i].Undo.String()
@@ -290,12 +313,28 @@ func TestReleasesOfOneNameStayApart(t *testing.T) {
 		r, _ := NewRouter(c.snapshot(t).WithValues(values.Encode(given)), remedy.Steps).Route(report.Subject{}, remedy)
 		var commands []string
 		for _, step := range r.Output().Procedure {
-			if step.Command != "" {
+			if step.Command != "" && !isPreview(step) {
 				commands = append(commands, step.Command)
 			}
 		}
 		if !slices.EqualFunc(commands, want, strings.HasSuffix) {
 			t.Errorf("values for %q: got %q, want %q", names, commands, want)
 		}
+	}
+}
+
+func isPreview(step report.Step) bool {
+	return strings.HasSuffix(step.Command, "kubectl noderes helm-diff")
+}
+
+func TestValuesAfterVerifyRepeatVerify(t *testing.T) {
+	s, err := routeCase{metadata: byHelm}.snapshot(t).WithFile(workload.WatchFile, []byte("{}"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	remedy := editing(change.Resources{Own: memory("2Gi")})
+	r, _ := NewRouter(s, remedy.Steps).Route(report.Subject{Kind: web.Kind, Namespace: web.Namespace, Name: web.Name}, remedy)
+	if pipeline := r.Steps[0].Aid.String(); !strings.HasSuffix(pipeline, "verify sts/shop-web -n ns --values -") {
+		t.Error(pipeline)
 	}
 }

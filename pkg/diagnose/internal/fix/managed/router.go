@@ -95,6 +95,10 @@ func (r *Router) Route(subject report.Subject, remedy check.Remedy) (check.Remed
 			x.remedy.Values = &located[0]
 		}
 	}
+	if outcome := x.remedy.Check; len(x.charts) > 0 && outcome != nil && outcome.Outcome == report.Admissible {
+		x.remedy.Check = new(*outcome) // remedies can share it
+		x.remedy.Check.Detail = check.Sentences(outcome.Detail, "The chart was not rendered, so the rest of the upgrade was not checked.")
+	}
 	x.remedy.Steps = steps
 	return x.remedy, located
 }
@@ -192,11 +196,20 @@ func (x *routing) given(o *object) (values.Outline, bool) {
 func (x *routing) again() change.Steps {
 	pod := x.podOf(x.subject)
 	_, err := x.snap.File(workload.WatchFile)
+	kind, isWorkload := workload.Selectable(x.subject.Kind)
 	switch {
 	case x.subject.Kind == "":
 		return change.Plugin("plan", "-o", "wide")
-	case pod == nil:
+	case isWorkload:
+		verb := "verify"
+		if err != nil {
+			verb = "explain"
+		}
+		return change.Plugin(verb, workload.Ref{Kind: kind, Name: x.subject.Name}.Argument(), "-n", x.subject.Namespace)
+	case pod == nil && x.subject.Namespace == "":
 		return change.Plugin("explain", strings.ToLower(x.subject.Kind), x.subject.Name)
+	case pod == nil:
+		return change.Plugin("explain", strings.ToLower(x.subject.Kind), x.subject.Name, "-n", x.subject.Namespace)
 	case err != nil:
 		return change.ExplainPod(x.subject.Namespace, x.subject.Name)
 	}

@@ -2,6 +2,7 @@ package managed
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -77,8 +78,8 @@ func (x *routing) applying(c *chart) change.Steps {
 		x.remedy.Warn(report.CautionPrecondition, "The values have another image tag than "+c.object.title()+", as after an upgrade that failed before it was applied.")
 	}
 	command := release.Upgrade(c.file)
-	if tags := c.given.NumericTags(); len(tags) > 0 && !c.otherImage {
-		command = command.Flags("--set", strings.Join(tags, ","))
+	if numbers := x.longNumbers(c); len(numbers) > 0 {
+		command = command.Flags("--set", strings.Join(numbers, ","))
 	}
 	switch c.flag = c.methodFlag(); c.flag {
 	case clientSide:
@@ -90,7 +91,28 @@ func (x *routing) applying(c *chart) change.Steps {
 		command = command.Flags(c.flag)
 	}
 	x.remedy.Warn(report.CautionNote, "Helm rejects the upgrade while another one is pending. Wait for that one, or if it was interrupted, run helm rollback with its own revision.")
-	return change.ByHand("Upgrade the release. Replace " + check.Join(fill) + ". Repeat any --post-renderer; a chart directory is deployed as it is now:").Showing(command)
+	preview := change.ByHand("Preview the upgrade. Replace " + check.Join(fill) + ", and repeat any --post-renderer:").Showing(release.Preview(command))
+	return preview.Then(change.ByHand("If the preview shows only the changes that you want, upgrade the release in the same way:").Showing(command))
+}
+
+// longNumbers are the assignments that keep integers from becoming floats. It warns of those that the command cannot repeat.
+func (x *routing) longNumbers(c *chart) []string {
+	const mostNamed = 4
+	assignments, byHand := c.given.LongNumbers(c.keys)
+	if c.otherImage { // the given values are those of another revision
+		for _, assignment := range assignments {
+			key, _, _ := strings.Cut(assignment, "=")
+			byHand = append(byHand, key)
+		}
+		assignments = nil
+	}
+	if more := len(byHand) - mostNamed; more > 0 {
+		byHand = append(byHand[:mostNamed], fmt.Sprintf("%d more", more))
+	}
+	if len(byHand) > 0 {
+		x.remedy.Warn(report.CautionPrecondition, "If you set "+check.Join(byHand)+" with --set, add that flag again. Otherwise Helm renders a long number as a float.")
+	}
+	return assignments
 }
 
 // methodFlag is what Helm 4's server-side apply needs for this upgrade. Helm 3 has neither flag.

@@ -46,6 +46,9 @@ func (e Edit) remedy(summary string, resources corev1.ResourceRequirements) chec
 	default:
 		r = fix.Tune(c, summary, want, fix.Program{Settings: e.settings(), Arguments: e.arguments, Restart: e.inConfigMap()})
 	}
+	if dropped := e.HasValue() && len(r.Steps) > 0 && !fix.SetsProgram(r); dropped {
+		return r
+	}
 	if e.variable != "" || len(want.Env) > 0 {
 		r.Cautions = r.Cautions.And(e.cautions)
 	}
@@ -65,6 +68,9 @@ func (e Edit) inConfigMap() bool { return e.seen != nil && e.seen.Source == prof
 // risks are what the settings cost, and the companions that the edit leaves to the user.
 func (e Edit) risks() []string {
 	var out []string
+	if risk := e.immutableRisk(); risk != "" {
+		out = append(out, risk)
+	}
 	for _, o := range e.options {
 		if e.verb == "raise" && o.Role != program.HeapMax {
 			continue // these are the risks of a lower value

@@ -165,7 +165,11 @@ func labelRemedy(c *facts.Pod, nodes []corev1.Node, d requiredLabel, has []strin
 		if pool := commonPoolLabel(nodes); pool != "" {
 			return check.Remedy{Summary: fmt.Sprintf("Add the label %s to the node pool (%s) for this pod, so that new nodes get it too, or remove it from the pod template.", d.text(), pool), Steps: listLabels(c)}
 		}
-		if i := slices.IndexFunc(nodes, func(n corev1.Node) bool { _, barred := facts.UntoleratedTaint(c.Object, &n); return !barred }); i >= 0 {
+		canTakeLabel := func(n corev1.Node) bool { // another value would be overwritten, and other pods may select that one
+			_, barred := facts.UntoleratedTaint(c.Object, &n)
+			return !barred && n.Labels[key] == ""
+		}
+		if i := slices.IndexFunc(nodes, canTakeLabel); i >= 0 {
 			return check.Remedy{Summary: "Label a node that is meant for this pod, or remove the selector from the pod template.", Steps: change.Label(change.Node(nodes[i].Name), map[string]string{key: value}),
 				Cautions: report.Warn(report.CautionSideEffect, "Whatever else selects the label may come there too.")}
 		}

@@ -27,6 +27,8 @@ type Refusal struct {
 	Has, Wants int64
 	// SetLacksPods is true if the rejected ReplicaSet, or the current revision of a DaemonSet, is known to have fewer pods than it wants.
 	SetLacksPods bool
+	// Down is true if the workload wants pods, and is known to have none that is available.
+	Down bool
 }
 
 // HasAllReplicas is also true while only the surge pods of a rollout are rejected.
@@ -54,7 +56,9 @@ func NotCreated(n *facts.Node, r Refusal) check.Finding {
 		cause = diagnosis.CauseOf(n, m)
 		cause.Remedy.Steps = inspectRejection(m.Step, r.Of.Namespace, says)
 	}
-	cause.Describe(&f)
+	if cause.Describe(&f); r.Down {
+		f.Severity = report.Critical
+	}
 	if r.HasAllReplicas() {
 		f.Figures = append(f.Figures, report.Figure{Name: "pods", Text: fmt.Sprintf("%d of %d exist, but the rollout is blocked", r.Has, r.Wants)})
 	} else if r.Wants > 0 {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/profile"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
 	"github.com/noderes/kubectl-noderes/pkg/internal/program"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -44,8 +45,7 @@ func (u full) collectsLazily() bool {
 // warnOfCap says how the program fails if its live data exceed a heap cap.
 func (u full) warnOfCap(r *check.Remedy, heap uint64) {
 	failure, fails := map[program.Name]string{program.JVM: "OutOfMemoryError", program.NodeJS: "a heap error", program.DotNet: "OutOfMemoryException"}[u.Runtime.Name]
-	setsCap := len(r.Settings)+len(r.Steps.Edits()) > 0 // not if the template has it already
-	if !fails || !setsCap {
+	if !fails || !fix.SetsProgram(*r) {
 		return
 	}
 	risk := fmt.Sprintf("If its live data exceed %s, it fails with %s.", memsize.Text(heap), failure)

@@ -1,0 +1,65 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"k8s.io/cli-runtime/pkg/genericiooptions"
+	"k8s.io/cli-runtime/pkg/printers"
+	"k8s.io/kubectl/pkg/util/templates"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/helmdiff"
+	"github.com/noderes/kubectl-noderes/pkg/render"
+)
+
+func newCmdHelmDiff(streams genericiooptions.IOStreams) *cobra.Command {
+	return &cobra.Command{
+		Use:   "helm-diff",
+		Short: "Show what a Helm upgrade would change, without showing Secrets",
+		Long: templates.LongDesc(`
+			Compare the manifest of a release with a dry run of its upgrade. Standard input is the output
+			of helm get manifest, followed by that of helm upgrade --dry-run=server -o json.
+
+			A fix for a Helm release prints the whole command.`),
+		Example: templates.Examples(`
+			(helm get manifest web && helm upgrade web ./chart -f values.yaml --dry-run=server -o json) | kubectl noderes helm-diff`),
+		Args:              cobra.NoArgs,
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(*cobra.Command, []string) error {
+			if printers.IsTerminal(streams.In) {
+				return errors.New("helm-diff reads standard input: see kubectl noderes helm-diff --help")
+			}
+			preview, err := helmdiff.Read(streams.In)
+			if err != nil {
+				return err
+			}
+			_, err = io.WriteString(streams.Out, previewText(preview))
+			return err
+		},
+	}
+}
+
+func previewText(p helmdiff.Preview) string {
+	var b strings.Builder
+	line := func(format string, args ...any) { b.WriteString(render.Escape(fmt.Sprintf(format, args...)) + "\n") }
+	if len(p.Objects) == 0 {
+		line("The upgrade changes no object.")
+	}
+	for _, o := range p.Objects {
+		line("%s: %s", o.Title, o.Action)
+		for _, f := range o.Fields {
+			if f.Hidden {
+				line("  %s: changes, values not shown", f.Path)
+			} else {
+				line("  %s: %s -> %s", f.Path, f.Old, f.New)
+			}
+		}
+	}
+	for _, hook := range p.Hooks {
+		line("%s: runs as a hook of the upgrade", hook)
+	}
+	return b.String()
+}

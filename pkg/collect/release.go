@@ -1,0 +1,33 @@
+package collect
+
+import (
+	"context"
+	"encoding/json"
+	"net/url"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/values"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
+)
+
+// releaseOf reads in the background the workloads of an object's Helm release in its namespace. A failure is no gap of the report:
+// the fix does not claim to know what the chart renders, and its preview shows these workloads too.
+func (c *collector) releaseOf(ctx context.Context, object *metav1.ObjectMeta) {
+	release := values.ReleaseOf(object)
+	if !c.readsReleases || release == "" || segments(object.Namespace) != nil || !c.first("release "+release+" in "+object.Namespace) {
+		return
+	}
+	query := url.Values{"labelSelector": {"app.kubernetes.io/managed-by=Helm"}}
+	for _, kind := range []workload.Kind{workload.Deployment, workload.StatefulSet, workload.DaemonSet} {
+		c.work.Go(func() {
+			_ = c.client.each(ctx, resourcePath(kind, object.Namespace), query, wholeObjects, func(l listed) error {
+				var other metav1.PartialObjectMetadata
+				if json.Unmarshal(l.data, &other) != nil || values.ReleaseOf(&other.ObjectMeta) != release || other.UID == object.UID {
+					return nil
+				}
+				return c.keep(kind.Resource, l.data)
+			})
+		})
+	}
+}

@@ -1,0 +1,33 @@
+package collect
+
+import (
+	"context"
+	"net/http"
+
+	utilnet "k8s.io/apimachinery/pkg/util/net"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/mask"
+)
+
+// warningLog has the Warning headers of one dry run's response.
+type warningLog []string
+
+type warningLogKey struct{}
+
+// listen returns a context whose write requests record their warnings in the log.
+func (l *warningLog) listen(ctx context.Context) context.Context {
+	return context.WithValue(ctx, warningLogKey{}, l)
+}
+
+func noteWarnings(ctx context.Context, method string, resp *http.Response) {
+	const maxWarnings = 10
+	log, listens := ctx.Value(warningLogKey{}).(*warningLog)
+	if !listens || method == http.MethodGet {
+		return
+	}
+	headers, _ := utilnet.ParseWarningHeaders(resp.Header.Values("Warning")) // kubectl ignores a malformed one too
+	*log = nil
+	for _, h := range headers[:min(len(headers), maxWarnings)] {
+		*log = append(*log, mask.Message(h.Text, mask.MaxMessageBytes))
+	}
+}

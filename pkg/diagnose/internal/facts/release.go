@@ -1,0 +1,99 @@
+package facts
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"k8s.io/apimachinery/pkg/api/equality"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/values"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
+)
+
+// Sharer is a container in another workload of a Helm release that seems to take its resources from the same key.
+type Sharer struct {
+	*Workload
+	Container string
+}
+
+// SharersOf is [Sources.Sharers] for a container of the pod.
+func (c *Pod) SharersOf(container string) []Sharer {
+	return sourcesOf(c.Node).Sharers(c.Snap, WorkloadOf(c), container)
+}
+
+// Sharers are the containers that have the same resources as one of a workload, and no other key in the given values that fits better.
+func (all Sources) Sharers(s *snapshot.Snapshot, o *Workload, container string) (sharers []Sharer) {
+	if o == nil || o.Spec == nil || len(all.Given) == 0 {
+		return nil
+	}
+	release, own := values.ReleaseOf(o.Meta), ResourcesIn(o.Spec, container)
+	if release == "" || own == nil {
+		return nil
+	}
+	var given values.Outline
+	for _, name := range []string{"", o.Meta.Annotations["meta.helm.sh/release-name"], release} {
+		if outline, ok := all.GivenFor(name); ok {
+			given = outline
+		}
+	}
+	key := given.Resources(o.valuesTarget(container))
+	if !key.Sure {
+		return nil
+	}
+	for _, kind := range []workload.Kind{workload.Deployment, workload.StatefulSet, workload.DaemonSet} {
+		for other := range WorkloadsOfKind(s, kind) {
+			if other.Object == o.Object || other.Spec == nil || values.ReleaseOf(other.Meta) != release {
+				continue
+			}
+			for _, k := range slices.Concat(other.Spec.InitContainers, other.Spec.Containers) {
+				if !equality.Semantic.DeepEqual(k.Resources, *own) {
+					continue
+				}
+				// Equal amounts are evidence by themselves. That both have none is not.
+				theirs, hasAmounts := given.Resources(other.valuesTarget(k.Name)), len(own.Requests)+len(own.Limits) > 0
+				if len(theirs.Entries) > 0 && slices.Equal(theirs.Entries[0].Path, key.Entries[0].Path) && (hasAmounts || theirs.Sure) {
+					sharers = append(sharers, Sharer{&other, k.Name})
+				}
+			}
+		}
+	}
+	return sharers
+}
+
+func (o *Workload) valuesTarget(container string) values.Target {
+	labels := map[string]string{}
+	maps.Copy(labels, o.Template.Labels)
+	maps.Copy(labels, o.Meta.Labels)
+	t := values.Target{Kind: o.Kind, Name: o.Name, Release: cmp.Or(labels[instance], o.Meta.Annotations["meta.helm.sh/release-name"]), Labels: labels, Container: container}
+	for i, k := range slices.Concat(o.Spec.InitContainers, o.Spec.Containers) {
+		t.Containers = append(t.Containers, values.Container{Name: k.Name, Image: k.Image, Init: i < len(o.Spec.InitContainers), Resources: k.Resources})
+	}
+	return t
+}
+
+// PostRenderer is the last patch of the HelmRelease that sets the resources of a container, or nil.
+func (o Origin) PostRenderer(t values.Target) *values.Patch {
+	if o.Deployer == nil {
+		return nil
+	}
+	for _, p := range slices.Backward(o.Deployer.Patches) {
+		if p.Sizes(t) {
+			return &p
+		}
+	}
+	return nil
+}
+
+// PostRendererOf names the patch that is certain to override any values for the resources of a container, or is "".
+func (c *Pod) PostRendererOf(o *Workload, container string) string {
+	if o.Spec == nil {
+		return ""
+	}
+	origin := sourcesOf(c.Node).OriginOf(o.Meta, c.Object)
+	if p := origin.PostRenderer(o.valuesTarget(container)); p != nil && !p.BySelector {
+		return p.Path.String() + " of " + origin.Manager.Release()
+	}
+	return ""
+}

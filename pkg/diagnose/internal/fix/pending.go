@@ -1,0 +1,198 @@
+package fix
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/internal/values"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// This file compares a fix with the pods that run. Their replacements also get whatever else the template has had since they started.
+
+// pendingOf is what the pod lacks of the present template.
+var pendingOf = facts.OfPod(func(c *facts.Pod) facts.Pending {
+	o := facts.WorkloadOf(c)
+	if o == nil || !facts.Active(c.Object) {
+		return facts.Pending{}
+	}
+	return c.PendingFor(c.Object, o)
+})
+
+// pendingInRollout adds what the other replicas lack.
+var pendingInRollout = facts.OfPod(func(c *facts.Pod) facts.Pending {
+	all, o := pendingOf(c), facts.WorkloadOf(c)
+	compared := map[string]bool{revisionLabels(c.Object): facts.Active(c.Object)}
+	for _, p := range replacedWith(c, o) {
+		if compared[revisionLabels(p)] {
+			continue
+		}
+		compared[revisionLabels(p)] = true
+		its := c.PendingFor(p, o)
+		all.Unseen = all.Unseen || its.Unseen
+		for _, d := range its.Fields {
+			if !slices.Contains(all.Fields, d) {
+				all.Fields = append(slices.Clip(all.Fields), d)
+			}
+		}
+	}
+	return all
+})
+
+// replacedWith are the replicas that a fix of the template replaces.
+func replacedWith(c *facts.Pod, o *facts.Workload) []*corev1.Pod {
+	if o.ReplacesAllPods() || o.Deployment != nil {
+		return facts.ReplicasOf(c)
+	}
+	return failingAlike(c)
+}
+
+// withPending adds to a plan what else the new pods get. If its steps would release that from a held rollout, it returns another plan.
+func (in intent) withPending(p plan) plan {
+	c, o := in.pod, facts.WorkloadOf(in.pod)
+	if o == nil || len(p.steps) == 0 {
+		return p
+	}
+	var pending facts.Pending
+	var held string
+	switch {
+	case p.delivery == byRollout:
+		pending, held = pendingInRollout(c), followUpOf(c, o).releases
+	case (p.delivery == fromPodSpec || p.delivery == fromTemplate) && p.steps.Effect() == change.Deletes && holdsUntilDeleted(o) != "":
+		pending, held = pendingOf(c), holdsUntilDeleted(o)
+	}
+	others := slices.DeleteFunc(slices.Clone(pending.Fields), in.sets)
+	if len(others) == 0 && !pending.Unseen {
+		return p
+	}
+	list := describePending(others, pending.Unseen, len(o.Spec.InitContainers)+len(o.Spec.Containers) > 1)
+	onlyTheSize := !pending.Unseen && !slices.ContainsFunc(others, func(d facts.Difference) bool { return !in.sizes(d) })
+	switch {
+	case held != "" && !onlyTheSize && !in.releases:
+		return in.withoutRelease(fmt.Sprintf("%s holds back %s.", held, list), p.made)
+	case held != "":
+		p.cautions = p.cautions.Warn(report.CautionSideEffect, "This also rolls out "+list+".")
+	case len(others) > 0:
+		p.cautions = p.cautions.Warn(report.CautionRollout, "The new pods also get what the template already has: "+list+".")
+	}
+	return p
+}
+
+// sets reports whether a difference is in a field that the fix is about, so that the answer names its value anyway.
+func (in intent) sets(d facts.Difference) bool {
+	want := in.want
+	switch {
+	case d.Container == "":
+		return (d.Field == "volumes" && want.Volume != "") || (d.Field == "resources" && want.OfPod())
+	case d.Container != want.Container:
+		return false
+	case d.Kind == facts.OfResources:
+		_, request := want.Own.Requests[d.Resource]
+		_, limit := want.Own.Limits[d.Resource]
+		return (d.Limit && (limit || want.NoLimit == d.Resource)) || (!d.Limit && request)
+	case d.Field == "livenessProbe", d.Field == "startupProbe":
+		return want.OfProbes()
+	case d.Field == "args", d.Field == "command":
+		return len(in.program.Arguments)+len(in.program.Made) > 0
+	}
+	return (len(in.program.Made) > 0 && in.isSetting(d)) || slices.ContainsFunc(want.Env, func(e corev1.EnvVar) bool { return d.Field == "env "+e.Name })
+}
+
+// sizes reports whether a difference is in the size of the container or of its program. The rules have built the fix on these values.
+func (in intent) sizes(d facts.Difference) bool {
+	return (d.Kind == facts.OfResources && d.Container == in.want.Container) || in.isSetting(d)
+}
+
+// isSetting reports whether a difference is in a variable or an argument that sizes the container's program.
+func (in intent) isSetting(d facts.Difference) bool {
+	c := in.pod
+	template, running := c.Template(d.Container), facts.ContainerIn(&c.Object.Spec, d.Container)
+	if d.Container != in.want.Container || template == nil || running == nil {
+		return false
+	}
+	if d.Field == "args" || d.Field == "command" {
+		return !slices.EqualFunc(facts.ArgumentsOf(c.Snap, template), facts.ArgumentsOf(c.Snap, running), func(a, b facts.Argument) bool { return a.Text == b.Text })
+	}
+	return slices.ContainsFunc(template.Env, func(e corev1.EnvVar) bool {
+		return d.Field == "env "+e.Name && len(values.SettingsOf(e.Name, e.Value)) > 0
+	})
+}
+
+func describePending(fields []facts.Difference, unseen, nameContainers bool) string {
+	const maxName = 200
+	var texts []string
+	for _, d := range fields {
+		text := check.Cut(d.Field, maxName)
+		if d.Kind == facts.OfResources || d.Kind == facts.OfImage {
+			text += fmt.Sprintf(" %s instead of %s", check.Cut(cmp.Or(d.New, change.None), maxName), check.Cut(cmp.Or(d.Old, change.None), maxName))
+		} else {
+			text = "a change of " + text
+		}
+		if d.Container != "" && nameContainers {
+			text += " in container " + d.Container
+		}
+		texts = append(texts, text)
+	}
+	if unseen {
+		texts = append(texts, "a change that the plugin does not read, such as a variable's value or an annotation")
+	}
+	return check.Join(texts)
+}
+
+// withoutRelease is the fix that leaves a held rollout alone: a resize of the failing pods where that is possible, and else no command.
+func (in intent) withoutRelease(holds string, made bool) plan {
+	c := in.pod
+	// A size that was computed for the template's settings does not suit a pod with others.
+	needsSettings := len(in.program.Arguments)+len(in.program.Settings) > 0 || slices.ContainsFunc(pendingOf(c).Fields, in.isSetting)
+	if in.newPod || in.want.Empty() || needsSettings || in.resizeBlocker() != "" {
+		return plan{summary: check.Sentences(holds, "A fix of this pod would roll that out too, so first finish that rollout or revert the template."),
+			short: "finish the held rollout", avoidsRelease: true, made: made}
+	}
+	p, pods := in.resize(), 1
+	own := facts.ResourcesIn(&c.Object.Spec, in.want.Container)
+	for _, other := range resizablePeers(c) {
+		peer := in
+		peer.pod = other
+		if sameSize := equality.Semantic.DeepEqual(facts.ResourcesIn(&other.Object.Spec, in.want.Container), own); sameSize && peer.resizeBlocker() == "" {
+			p.steps, pods = p.steps.Then(peer.resize().steps), pods+1
+		}
+	}
+	p.summary = check.Sentences(p.summary, holds, fmt.Sprintf("So this resizes %s in place, which lasts until the rollout goes on.", check.Plural(pods, "pod")))
+	p.short, p.avoidsRelease, p.made = "resize in place", true, made
+	return p
+}
+
+// resizablePeers are the first other pods that fail as this one does, each with its node.
+var resizablePeers = facts.OfPod(func(c *facts.Pod) (peers []*facts.Pod) {
+	const maxPeers = 9
+	for _, p := range failingAlike(c) {
+		if p != c.Object && p.Spec.NodeName != "" && len(peers) < maxPeers {
+			peers = append(peers, facts.NewUnreadPod(facts.NewNode(c.Snap, p.Spec.NodeName, c.At), p))
+		}
+	}
+	return peers
+})
+
+// releasing is the alternative to a fix that avoids a held rollout: the usual one, which releases it.
+func (v verdict) releasing() []check.Remedy {
+	if !v.plan.avoidsRelease {
+		return nil
+	}
+	in := v.intent
+	in.releases = true
+	r := in.remedy()
+	r.Intent = nil
+	remedies := checked(r, in.judge())
+	for i := range remedies {
+		remedies[i].Alternative = true
+		remedies[i].Summary = check.Sentences("If the held changes are ready, roll them out with the fix (-o wide has the steps).", remedies[i].Summary)
+	}
+	return remedies
+}

@@ -1,0 +1,74 @@
+package fix
+
+import (
+	"fmt"
+	"slices"
+	"sort"
+
+	autoscalingv2 "k8s.io/api/autoscaling/v2"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/alloc"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/policy"
+)
+
+// quotaViolation checks the rollout against the quotas, together with the other workloads that the same Helm values resize.
+func (v verdict) quotaViolation(ns policies) *policy.Violation {
+	if len(ns.quotas) == 0 {
+		return nil
+	}
+	c, quotas := v.intent.pod, ns.quotas
+	var titles []string
+	if v.plan.delivery == byRollout {
+		for _, other := range c.SharersOf(v.plan.applies.Container) {
+			if other.Namespace == c.Object.Namespace {
+				quotas, titles = policy.Charged(quotas, v.replacementOf(other, ns.ranges)), append(titles, other.Title())
+			}
+		}
+	}
+	violation := policy.Quotas(v.replacement, quotas)
+	if violation != nil && violation.Bound != nil && len(titles) > 0 {
+		violation.Detail += ", counting " + check.Join(slices.Compact(titles))
+	}
+	return violation
+}
+
+func (v verdict) replacementOf(other facts.Sharer, ranges []corev1.LimitRange) policy.Replacement {
+	want := v.plan.applies
+	want.Container = other.Container
+	old := &corev1.Pod{Spec: *other.Spec.DeepCopy()}
+	r := policy.Replacement{Old: old, New: changedPod(old, want)}
+	for _, pod := range []*corev1.Pod{r.Old, r.New} {
+		policy.Default(pod, ranges)
+		pod.Status.QOSClass = alloc.QOSClass(pod, v.intent.pod.Rules)
+	}
+	r.Created, _, _ = rolloutCounts(other.Workload)
+	return r
+}
+
+// quotaAtMaximum warns if the quotas hold fewer replicas after the fix, and fewer than an HPA may ask for.
+func (v verdict) quotaAtMaximum(hpa *autoscalingv2.HorizontalPodAutoscaler) string {
+	ns := policiesOf(v.intent.pod)
+	if v.intent.policies != nil {
+		ns = *v.intent.policies
+	}
+	if v.plan.delivery != byRollout || len(ns.quotas) == 0 {
+		return ""
+	}
+	_, present, _ := rolloutCounts(facts.WorkloadOf(v.intent.pod))
+	most := int(hpa.Spec.MaxReplicas)
+	violation := func(pod *corev1.Pod, replicas int) *policy.Violation {
+		return policy.Quotas(policy.Replacement{Old: v.replacement.Old, New: pod, Removed: present, Created: replicas}, ns.quotas)
+	}
+	holds := func(pod *corev1.Pod) int {
+		return sort.Search(most, func(n int) bool { return violation(pod, n+1) != nil })
+	}
+	before, after := holds(v.replacement.Old), holds(v.result)
+	if after >= before {
+		return ""
+	}
+	return fmt.Sprintf("%s then holds %s instead of %d, while %s %s may ask for %d.",
+		violation(v.result, after+1).By, check.Plural(after, "replica"), before, hpaKind, hpa.Name, most)
+}

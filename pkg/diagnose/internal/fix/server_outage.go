@@ -1,0 +1,108 @@
+package fix
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/policy"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// This file decides what a fix needs before it may take a pod away: evidence that the next one is admitted.
+
+// oldPodsGoFirst reports whether running pods are deleted before their replacements are admitted.
+func (v verdict) oldPodsGoFirst() bool {
+	o := facts.WorkloadOf(v.intent.pod)
+	if o == nil || o.Kind == "CronJob" || o.Kind == "Job" {
+		return false
+	}
+	replacesOthers := v.plan.delivery == byRollout && !v.replacement.Surge && v.anyReady()
+	return !v.oldPodSurvives || replacesOthers
+}
+
+// takesReadyPod reports whether one of those pods is Ready.
+func (v verdict) takesReadyPod() bool { return v.oldPodsGoFirst() && v.anyReady() }
+
+// anyReady reports whether a pod that the fix replaces is Ready. The workload's status also counts pods that were not read.
+func (v verdict) anyReady() bool {
+	c := v.intent.pod
+	if v.plan.delivery != byRollout {
+		return facts.Active(c.Object) && facts.PodReady(c.Object)
+	}
+	ready, _ := facts.WorkloadOf(c).ReadyPods()
+	return ready > 0 || slices.ContainsFunc(facts.ReplicasOf(c), facts.PodReady)
+}
+
+// withBlocker handles a dry run that failed, or that was denied at any size. Where old pods go first, it rejects the fix. If none of
+// them is Ready, it does so only for a refusal that the controller meets too.
+func (v verdict) withBlocker() verdict {
+	a := v.server
+	switch {
+	case a.outcome == outcomeDeniedAtAnySize && (v.takesReadyPod() || (v.oldPodsGoFirst() && !a.denial.MayConcernUser)):
+		v.rejected = &policy.Violation{Reason: DeniedAtAnySize, By: a.denial.By, Detail: "denies even the unchanged pod in a dry run: " + quoted(a.denial)}
+	case a.outcome == outcomeDeniedAtAnySize:
+		effect := "No new pod starts until that is corrected."
+		if a.denial.MayConcernUser {
+			effect = "If it denies the controller too, no new pod starts."
+		}
+		v.server.caution = fmt.Sprintf("%s denies even the unchanged pod in your dry run: %s. %s", check.Sentence(a.denial.By), quoted(a.denial), effect)
+		v.unchecked = notChecked(DeniedAtAnySize, "The API server denied the dry run, with and without the fix.")
+	case a.failure != nil && (v.takesReadyPod() || (v.oldPodsGoFirst() && a.failure.WebhookDown())):
+		v.rejected = &policy.Violation{Reason: DryRunFailed, By: "the dry run of the new pod", Detail: "failed: " + quoted(a.failure)}
+	case a.failure != nil && a.failure.WebhookDown():
+		v.server.caution = "A webhook failed in the dry run. Nothing that it must admit succeeds until it works again."
+	}
+	v.server.searching = a.searching || v.rejected != nil
+	return v
+}
+
+// unblocking is the first fix after a refusal that no size avoids. It is false for any other verdict.
+func (v verdict) unblocking() (check.Remedy, bool) {
+	var d *facts.Denial
+	var short, bypass string
+	switch v.rejected.Reason {
+	case DeniedAtAnySize:
+		if d, short = v.server.denial, "get new pods admitted"; d.MayConcernUser {
+			bypass = "If the policy denies only your user, --check=local prints the command anyway."
+		}
+	case DryRunFailed:
+		if d, short = v.server.failure, "repeat the dry run"; d.WebhookDown() {
+			short = "repair the webhook"
+		} else {
+			d, bypass = &facts.Denial{Fix: "Check the API server and its webhooks."}, "--check=local prints the command without a dry run."
+		}
+	default:
+		return check.Remedy{}, false
+	}
+	next := "Then run this again for the fix."
+	if !v.plan.applies.Empty() {
+		next = "Then run this again for the fix, which is " + v.plan.applies.String() + "."
+	}
+	return check.Remedy{Short: short, Summary: check.Sentences("Do not restart the pods yet: a new one may not be created.", sentence(v.rejected), cmp.Or(d.Fix, "Correct that first."), next, bypass)}, true
+}
+
+// uncheckedRisk is what to read before a command that takes a Ready pod away without a verdict of the API server.
+func (v verdict) uncheckedRisk() string {
+	const risk = "A Ready pod goes first, and admission policies were not checked for the new one."
+	switch a := v.server; {
+	case a.outcome != outcomeUnknown || !v.takesReadyPod():
+		return ""
+	case a.unknown != "" && v.intent.policies != nil:
+		return risk + " To check them, raise only the LimitRange, and run this again."
+	case a.unknown != "" || !v.mayCreatePods():
+		return risk + " To check them, ask someone who may create pods to run explain."
+	}
+	return risk + " To check them, run explain on the cluster with --check=server."
+}
+
+// serverWarnings quotes what the API server warned of.
+func (a admission) serverWarnings() (cautions report.Cautions) {
+	for _, text := range a.warnings {
+		cautions = cautions.Warn(report.CautionPrecondition, `The API server warns: "`+strings.TrimSuffix(check.Cut(text, maxQuoted), ".")+`".`)
+	}
+	return cautions
+}

@@ -1,0 +1,51 @@
+package fix
+
+import (
+	"slices"
+
+	appsv1 "k8s.io/api/apps/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/policy"
+)
+
+// inOrder moves the steps that would stop a rollback behind it: a lower quota, a pause and a partition. condition says so.
+func (st stored) inOrder(fix, undo change.Steps) (ordered change.Steps, condition string) {
+	var first, last change.Steps
+	var rolledBack []change.Object
+	for _, step := range undo {
+		if slices.ContainsFunc(step.Edits, stopsRollout) {
+			last = append(last, step)
+			continue
+		}
+		first = append(first, step)
+	}
+	for _, e := range fix.Edits() {
+		if e.RollsOut() && restores(first, e.Object) && !slices.Contains(rolledBack, e.Object) {
+			rolledBack = append(rolledBack, e.Object)
+		}
+	}
+	if len(last) == 0 || len(rolledBack) == 0 {
+		return undo, ""
+	}
+	// kubectl cannot wait for a workload that replaces no pod by itself, nor for a change that is made in a source.
+	canWait := !first.HasManual() && last.Runnable() && !slices.ContainsFunc(rolledBack, func(o change.Object) bool {
+		w := storedWorkload(st.s, o)
+		return w != nil && (holdsUntilDeleted(w) != "" || (w.StatefulSet != nil && w.StatefulSet.Spec.UpdateStrategy.Type == appsv1.RecreateStatefulSetStrategyType))
+	})
+	if !canWait {
+		return first.Then(last), "Make the last change only after the pods have the old values again."
+	}
+	for _, o := range rolledBack {
+		first = first.Then(change.AwaitRollout(o))
+	}
+	for i := range last[:len(last)-1] {
+		last[i].Gate = true
+	}
+	return first.Then(last), "What follows kubectl rollout status runs only once the rollback has finished."
+}
+
+func stopsRollout(e change.Edit) bool {
+	holds := (e.Kind == "Deployment" && e.Touches("paused")) || (e.Kind == "StatefulSet" && e.Touches("partition"))
+	return e.Kind == policy.QuotaKind || holds
+}

@@ -1,0 +1,126 @@
+// Package helmdiff compares the manifest of a Helm release with a dry run of its upgrade. It keeps no value of a Secret.
+package helmdiff
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	utilyaml "k8s.io/apimachinery/pkg/util/yaml"
+	"sigs.k8s.io/yaml"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
+)
+
+// maxBytes is far above what Helm can store of a release.
+const maxBytes = 64 << 20
+
+// Preview is what an upgrade changes.
+type Preview struct {
+	Objects []Object
+	// Hooks name the objects that the upgrade runs besides.
+	Hooks []string
+}
+
+// release is the part of Helm's JSON output that is compared.
+type release struct {
+	Namespace string
+	Manifest  *string
+	Hooks     []struct {
+		Kind, Name string
+		Events     []string
+	}
+}
+
+// pullProgress matches what Helm prints to standard output when it fetches a chart from an OCI registry.
+var pullProgress = lazyregexp.New(`(?m)^(?:Pulled|Digest): \S+\r?$`)
+
+// Read takes the output of helm get manifest, followed by that of helm upgrade --dry-run -o json, which is one line.
+func Read(in io.Reader) (Preview, error) {
+	data, err := io.ReadAll(io.LimitReader(in, maxBytes+1))
+	if err != nil {
+		return Preview{}, err
+	}
+	if len(data) > maxBytes {
+		return Preview{}, fmt.Errorf("standard input has more than %d MiB", maxBytes>>20)
+	}
+	data = bytes.TrimSpace(data)
+	start := bytes.LastIndexByte(data, '\n') + 1
+	var next release
+	if json.Unmarshal(data[start:], &next) != nil || next.Manifest == nil {
+		return Preview{}, errors.New("standard input does not end with the output of helm upgrade --dry-run=server -o json: did a command before it fail?")
+	}
+	before, err := objectsOf(pullProgress().ReplaceAll(data[:start], nil), next.Namespace)
+	if err != nil {
+		return Preview{}, fmt.Errorf("the release's manifest: %w", err)
+	}
+	if len(before) == 0 {
+		return Preview{}, errors.New("standard input does not start with the output of helm get manifest")
+	}
+	after, err := objectsOf([]byte(*next.Manifest), next.Namespace)
+	if err != nil {
+		return Preview{}, fmt.Errorf("the upgrade's manifest: %w", err)
+	}
+	p := Preview{Objects: compare(before, after)}
+	for _, hook := range next.Hooks {
+		if slices.Contains(hook.Events, "pre-upgrade") || slices.Contains(hook.Events, "post-upgrade") {
+			p.Hooks = append(p.Hooks, hook.Kind+" "+hook.Name)
+		}
+	}
+	return p, nil
+}
+
+// identity is what Helm matches the objects of two revisions by. namespace is empty for that of the release.
+type identity struct{ kind, namespace, name, group string }
+
+func (id identity) title() string {
+	return id.kind + " " + strings.TrimPrefix(id.namespace+"/"+id.name, "/")
+}
+
+type tree = map[string]any
+
+func objectsOf(manifest []byte, namespace string) (map[identity]tree, error) {
+	objects := map[identity]tree{}
+	documents := utilyaml.NewYAMLReader(bufio.NewReader(bytes.NewReader(manifest)))
+	for n := 1; ; n++ {
+		document, err := documents.Read()
+		if errors.Is(err, io.EOF) {
+			return objects, nil
+		}
+		var object tree
+		keepDigits := func(d *json.Decoder) *json.Decoder { d.UseNumber(); return d }
+		if err != nil || yaml.Unmarshal(document, &object, keepDigits) != nil {
+			return nil, fmt.Errorf("document %d is not a YAML object", n) // the parser's error can quote a Secret
+		}
+		add(objects, object, namespace)
+	}
+}
+
+// add takes the items of a list as objects of their own.
+func add(objects map[identity]tree, object tree, namespace string) {
+	text := func(in tree, key string) string { s, _ := in[key].(string); return s }
+	if items, isList := object["items"].([]any); isList && strings.HasSuffix(text(object, "kind"), "List") {
+		for _, item := range items {
+			below, _ := item.(tree)
+			add(objects, below, namespace)
+		}
+		return
+	}
+	if len(object) == 0 {
+		return
+	}
+	metadata, _ := object["metadata"].(tree)
+	id := identity{kind: text(object, "kind"), name: text(metadata, "name")}
+	if group, _, named := strings.Cut(text(object, "apiVersion"), "/"); named {
+		id.group = group
+	}
+	if own := text(metadata, "namespace"); own != namespace {
+		id.namespace = own
+	}
+	objects[id] = object
+}

@@ -1,0 +1,108 @@
+package values
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strconv"
+
+	"sigs.k8s.io/yaml"
+)
+
+// Patch is a Kustomize patch in a HelmRelease's postRenderers that sets the resources of containers. It overrides all values.
+type Patch struct {
+	Path Path `json:"path"`
+	// Kind and Name are regular expressions for its targets. An empty one matches all.
+	Kind string `json:"kind,omitempty"`
+	Name string `json:"name,omitempty"`
+	// Containers are those that a strategic merge patch sizes. A JSON patch has their Positions instead.
+	Containers []Fingerprint `json:"containers,omitempty"`
+	Positions  []string      `json:"positions,omitempty"`
+	// BySelector is set if a label or annotation selector, which is not kept, narrows the targets.
+	BySelector bool `json:"bySelector,omitempty"`
+}
+
+const (
+	maxPatches     = 100
+	maxPatchLength = 64 << 10
+	maxPattern     = 300
+)
+
+func (p Patch) invalid() bool {
+	return len(p.Path) == 0 || !p.Path.valid() || max(len(p.Kind), len(p.Name)) > maxPattern
+}
+
+// Sizes reports whether the patch applies to the container of a target.
+func (p Patch) Sizes(t Target) bool {
+	matches := func(pattern, text string) bool {
+		matched, _ := regexp.MatchString("^(?:"+cmp.Or(pattern, ".*")+")$", text)
+		return matched
+	}
+	named := slices.Contains(p.Containers, fingerprint(t.Container)) || slices.Contains(p.Positions, t.position())
+	return named && matches(p.Kind, t.Kind) && matches(p.Name, t.Name)
+}
+
+// position is the container's place in a pod spec, as a JSON patch names it: "containers/0".
+func (t Target) position() string {
+	before := map[bool]int{}
+	for _, k := range t.Containers {
+		if k.Name != t.Container {
+			before[k.Init]++
+		} else if k.Init {
+			return "initContainers/" + strconv.Itoa(before[true])
+		} else {
+			return "containers/" + strconv.Itoa(before[false])
+		}
+	}
+	return ""
+}
+
+// resourcePatches reads spec.postRenderers. The API versions before v2 have two more lists of patches.
+func resourcePatches(spec Tree) (patches []Patch) {
+	renderers, _ := spec["postRenderers"].([]any)
+	for i, renderer := range renderers {
+		for _, list := range []string{"patches", "patchesStrategicMerge", "patchesJson6902"} {
+			entries, _ := at(renderer, "kustomize", list).([]any)
+			for j, entry := range entries {
+				p := patchOf(entry)
+				p.Path = Path{"spec", "postRenderers", item(i), "kustomize", list, item(j)}
+				if len(p.Containers)+len(p.Positions) > 0 && !p.invalid() && len(patches) < maxPatches {
+					patches = append(patches, p)
+				}
+			}
+		}
+	}
+	return patches
+}
+
+var resourcesPointer = regexp.MustCompile(`/((?:initC|c)ontainers/[0-9]{1,3})/resources(?:/|$)`)
+
+func patchOf(entry any) (p Patch) {
+	body := at(entry, "patch")
+	if text, isText := body.(string); isText && len(text) <= maxPatchLength {
+		_ = yaml.Unmarshal([]byte(text), &body) // Flux cannot apply a patch that does not parse
+	} else if body == nil {
+		body = entry
+	}
+	p.Kind, p.Name = textAt(body, "kind"), regexp.QuoteMeta(textAt(body, "metadata", "name"))
+	if target := at(entry, "target"); target != nil {
+		p.Kind, p.Name = textAt(target, "kind"), textAt(target, "name")
+		p.BySelector = textAt(target, "labelSelector")+textAt(target, "annotationSelector") != ""
+	}
+	operations, _ := body.([]any)
+	for _, op := range operations {
+		if m := resourcesPointer.FindStringSubmatch(textAt(op, "path")); m != nil && textAt(op, "op") != "test" {
+			p.Positions = append(p.Positions, m[1])
+		}
+	}
+	for _, podSpec := range []any{at(body, "spec", "template", "spec"), at(body, "spec", "jobTemplate", "spec", "template", "spec")} {
+		regular, _ := at(podSpec, "containers").([]any)
+		initial, _ := at(podSpec, "initContainers").([]any)
+		for _, k := range slices.Concat(initial, regular) {
+			if at(k, "resources") != nil {
+				p.Containers = append(p.Containers, fingerprint(textAt(k, "name")))
+			}
+		}
+	}
+	return p
+}
