@@ -14,7 +14,7 @@ import (
 var callers = map[string][]string{
 	"change.SetResources":  {"fix.", "plan."},
 	"change.EditArguments": {"fix.edit"},
-	"fix.followUpOf":       {"fix.editTemplate", "fix.notRolledOut", "fix.unchanged"},
+	"fix.followUpOf":       {"fix.editTemplate", "fix.notRolledOut", "fix.withPending", "fix.unchanged"},
 	"fix.CheckChange":      {"diagnose.checkPodFixes"},
 	"managed.Route":        {"managed.Deliver"},
 	"fix.Undo":             {"managed.Deliver"},

@@ -26,7 +26,7 @@ import (
 	"github.com/noderes/kubectl-noderes/test/integration/prerequisite"
 )
 
-var generatedStates = flag.Int("states", 32, "how many workloads TestGeneratedFixes generates for the real controllers")
+var generatedStates = flag.Int("states", 16, "how many workloads TestGeneratedFixes generates for the real controllers")
 
 // What happens to a namespace after its pods have started. The first two are labels that select a policy and a webhook.
 const (

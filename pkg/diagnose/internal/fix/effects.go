@@ -7,7 +7,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/utils/ptr"
 
-	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/internal/writers"
@@ -23,7 +22,7 @@ func (v verdict) withEffects(r check.Remedy) check.Remedy {
 	switch v.plan.delivery {
 	case byRollout:
 		r.Warn(report.CautionRollout, rolloutWarning(facts.WorkloadOf(c), r.Cautions))
-		r.Warn(report.CautionOverwrite, v.applierWarning(r.Steps))
+		r.Warn(report.CautionOverwrite, v.applierWarning())
 	case inPlace:
 		r.Warn(report.CautionRestart, v.resizeWarning())
 	}
@@ -57,9 +56,9 @@ func rolloutWarning(o *facts.Workload, warned report.Cautions) string {
 }
 
 // applierWarning names the field managers whose next server-side apply meets the command's edit.
-func (v verdict) applierWarning(steps change.Steps) string {
+func (v verdict) applierWarning() string {
 	o, want := facts.WorkloadOf(v.intent.pod), v.plan.applies
-	if o.Meta == nil || !steps.Runnable() || (want.Empty() && len(v.intent.program.Arguments) == 0) {
+	if o.Meta == nil || !v.plan.steps.Runnable() || (want.Empty() && len(v.intent.program.Arguments) == 0) {
 		return ""
 	}
 	var amounts []string
