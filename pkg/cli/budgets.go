@@ -53,7 +53,7 @@ func NewCmdBudgets(streams genericiooptions.IOStreams) *cobra.Command {
 			kubectl noderes budgets
 
 			# Write budgets that evict no pods in office hours
-			kubectl noderes budgets service --block 'Mon-Fri 09:00-18:00' --timezone Asia/Seoul
+			kubectl noderes budgets service --block 'weekdays 9am-6pm' --timezone Asia/Seoul
 
 			# Check a NodePool in CI before you apply it
 			kubectl noderes budgets -f nodepool.yaml --fail-on warning`),
@@ -124,28 +124,45 @@ func (o *BudgetsOptions) Validate() error {
 // Run tells the budgets of each NodePool.
 func (o *BudgetsOptions) Run(ctx context.Context) (err error) {
 	defer o.withUnsaved(&err)
-	if o.shrink.NodePools, err = o.statedPools(); err != nil {
-		return err
-	}
-	names := o.names
-	if len(names) == 0 {
-		for _, pool := range o.shrink.NodePools {
-			names = append(names, pool.Name)
-		}
-	}
-	s, err := o.readBudgets(ctx, names)
+	sets, unread, err := o.statedPools()
 	if err != nil {
 		return err
 	}
-	options := diagnose.Options{At: o.at, Shrink: o.shrink}
-	options.Removal = diagnose.ReadRemoval(s, options)
-	if len(names) == 0 {
-		if names, err = allNodePools(s, options); err != nil {
-			return err
+	// A name is asked once for each overlay that has it.
+	var names []string
+	var ofSet []int
+	for i, set := range sets {
+		for _, pool := range set.pools {
+			if len(o.names) == 0 || (i > 0 && slices.Contains(o.names, pool.Name)) {
+				names, ofSet = append(names, pool.Name), append(ofSet, i)
+			}
 		}
 	}
+	names, ofSet = slices.Concat(o.names, names), slices.Concat(make([]int, len(o.names)), ofSet)
+	o.shrink.NodePools = sets[0].pools
+	s, err := o.readBudgets(ctx, slices.Compact(slices.Sorted(slices.Values(names))))
+	if err != nil {
+		return err
+	}
+	options := make([]diagnose.Options, len(sets))
+	for i, set := range sets {
+		options[i] = diagnose.Options{At: o.at, Shrink: o.shrink}
+		options[i].Shrink.NodePools, options[i].Shrink.Budgets.Sources = set.pools, set.sources
+		options[i].Removal = diagnose.ReadRemoval(s, options[i])
+	}
+	if len(names) == 0 {
+		if names, err = allNodePools(s, options[0]); err != nil {
+			return err
+		}
+		ofSet = make([]int, len(names))
+	}
+	// one is called for each of the names in turn. The last report also has what was not read.
 	one := func(s *snapshot.Snapshot, name string) (report.Report, error) {
-		return diagnose.Budgets(s, name, options)
+		r, err := diagnose.Budgets(s, name, options[ofSet[0]])
+		if ofSet = ofSet[1:]; len(ofSet) == 0 {
+			r.Incomplete = append(r.Incomplete, unread...)
+		}
+		return r, err
 	}
 	if o.suggest && o.output == formatText {
 		return o.patches(ctx, s, names, one)
@@ -153,21 +170,22 @@ func (o *BudgetsOptions) Run(ctx context.Context) (err error) {
 	return o.explainIn(ctx, s, report.BudgetReport, names, collect.Request{}, nil, one)
 }
 
-// statedPools are the NodePools that do not come from the cluster. A block without a name takes the one that is given.
-func (o *BudgetsOptions) statedPools() ([]karpenter.NodePool, error) {
+// statedPools are the NodePools that do not come from the cluster, in at least one set. A block without a name takes the one that is
+// given.
+func (o *BudgetsOptions) statedPools() (sets []poolSet, unread []report.FailedRead, err error) {
 	if len(o.manifests.files) > 0 {
-		pools, err := o.readNodePools()
-		if len(pools) == 1 && len(o.names) == 1 && pools[0].Name == manifest.Unnamed {
-			pools[0].Name = o.names[0]
+		sets, unread, err = o.readNodePools()
+		if len(sets) == 1 && len(sets[0].pools) == 1 && len(o.names) == 1 && sets[0].pools[0].Name == manifest.Unnamed {
+			sets[0].pools[0].Name, sets[0].sources[o.names[0]] = o.names[0], sets[0].sources[manifest.Unnamed]
 		}
-		return pools, err
+		return sets, unread, err
 	}
 	if !o.wish.given() || len(o.names) > 0 {
-		return nil, nil
+		return []poolSet{{}}, nil, nil
 	}
 	tell(o.ErrOut, "note: starting from Karpenter's default budget; name a NodePool or pass -f to start from yours")
 	pool, err := defaultNodePool(o.karpenter.version)
-	return []karpenter.NodePool{pool}, err
+	return []poolSet{{pools: []karpenter.NodePool{pool}}}, nil, err
 }
 
 var errNoNodePool = errors.New("no Karpenter NodePools found in the cluster")

@@ -22,9 +22,9 @@ var wishReasons = []string{string(karpenter.Underutilized), string(karpenter.Dri
 
 func (o *wishOptions) addFlags(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.Var(repeated{&o.block, "string"}, "block", "Write budgets that block disruption in this window of --timezone, such as 'Mon-Fri 09:00-18:00'. Can be repeated")
+	flags.Var(repeated{&o.block, "string"}, "block", "Write budgets that block disruption in this window of --timezone, such as 'weekdays 9am-5pm' or 'Dec 20 - Jan 5'. Can be repeated")
 	flags.Var(repeated{&o.allowOnly, "string"}, "allow-only", "Write budgets that block disruption outside this window of --timezone, such as 'Sun 04:00-10:00'. Can be repeated")
-	flags.StringSliceVar(&o.reasons, "reasons", slices.Clone(wishReasons[:2]), "Disruption reasons that --block and --allow-only apply to")
+	flags.StringSliceVar(&o.reasons, "reasons", slices.Clone(wishReasons[:2]), "Disruption reasons that --block and --allow-only apply to, or all")
 	mustRegister(cmd, "block", cobra.NoFileCompletions)
 	mustRegister(cmd, "allow-only", cobra.NoFileCompletions)
 	mustRegister(cmd, "reasons", cobra.FixedCompletions(wishReasons, cobra.ShellCompDirectiveNoFileComp))
@@ -37,18 +37,32 @@ func (o *wishOptions) parse() (*week.Wish, error) {
 	if !o.given() {
 		return nil, nil
 	}
-	block, err := parseWindows("--block", o.block)
-	if err != nil {
-		return nil, err
+	var wish week.Wish
+	for _, text := range o.block {
+		window, err := week.ParseWindow(text)
+		if err != nil {
+			return nil, fmt.Errorf("--block=%q: %w", text, err)
+		}
+		wish.Block, wish.Dates, wish.Doubts = wish.Block.Or(window.Times), append(wish.Dates, window.Dates...), append(wish.Doubts, window.Doubts...)
 	}
-	wish := week.Wish{Block: week.Union(block)}
-	if wish.AllowOnly, err = parseWindows("--allow-only", o.allowOnly); err != nil {
-		return nil, err
+	for _, text := range o.allowOnly {
+		window, err := week.ParseWindow(text)
+		if err == nil && len(window.Dates) > 0 {
+			err = errors.New("dates can only be blocked: give the rest of the year to --block")
+		}
+		if err != nil {
+			return nil, fmt.Errorf("--allow-only=%q: %w", text, err)
+		}
+		wish.AllowOnly, wish.Doubts = append(wish.AllowOnly, window.Times), append(wish.Doubts, window.Doubts...)
 	}
 	for _, name := range o.reasons {
+		if strings.EqualFold(name, "all") {
+			wish.Reasons = append(wish.Reasons, karpenter.Empty, karpenter.Underutilized, karpenter.Drifted)
+			continue
+		}
 		i := slices.IndexFunc(wishReasons, func(reason string) bool { return strings.EqualFold(reason, strings.TrimSpace(name)) })
 		if i < 0 {
-			return nil, fmt.Errorf("--reasons: %q is not a reason that budgets limit: use Underutilized, Drifted or Empty", name)
+			return nil, fmt.Errorf("--reasons: %q is not a reason that budgets limit: use Underutilized, Drifted, Empty or all", name)
 		}
 		wish.Reasons = append(wish.Reasons, karpenter.Reason(wishReasons[i]))
 	}
@@ -56,15 +70,4 @@ func (o *wishOptions) parse() (*week.Wish, error) {
 		return nil, errors.New("--reasons is empty: use Underutilized, Drifted or Empty")
 	}
 	return &wish, nil
-}
-
-func parseWindows(flag string, windows []string) (all []week.Times, err error) {
-	for _, window := range windows {
-		times, err := week.ParseWindow(window)
-		if err != nil {
-			return all, fmt.Errorf("%s=%q: %w", flag, window, err)
-		}
-		all = append(all, times)
-	}
-	return all, nil
 }

@@ -140,7 +140,7 @@ func (o *CollectOptions) Complete(args []string) error {
 			o.want.Removal = collect.WholeCluster
 		case kind == kindNodePool:
 			o.pools = append(o.pools, name)
-			o.want.Removal, o.want.Plan = collect.WholeCluster, true
+			o.want.Removal, o.want.Plan, o.want.NodeClasses = collect.WholeCluster, true, true
 		default:
 			namespace, err := o.namespace(o.namespaceFlag)
 			if err != nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/price"
+	"github.com/noderes/kubectl-noderes/pkg/internal/week"
 )
 
 // karpenterOptions are what a question supposes of Karpenter and of Cluster Autoscaler.
@@ -71,8 +72,8 @@ func (o *karpenterOptions) validate() error {
 	}
 	if o.timezone != "" {
 		var err error
-		if o.zone, err = time.LoadLocation(o.timezone); err != nil {
-			return fmt.Errorf("--timezone=%q is not a known time zone: use an IANA name such as Asia/Seoul or UTC", o.timezone)
+		if o.zone, err = week.ParseZone(o.timezone, time.LoadLocation); err != nil {
+			return fmt.Errorf("--timezone=%w", err)
 		}
 	}
 	if err := o.validateAutoscalerArgs(); err != nil {

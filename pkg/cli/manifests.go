@@ -9,21 +9,25 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/noderes/kubectl-noderes/pkg/internal/fileset"
 	"github.com/noderes/kubectl-noderes/pkg/manifest"
 	"github.com/noderes/kubectl-noderes/pkg/render"
 )
 
 // manifestOptions are the files that a command reads objects from.
 type manifestOptions struct {
+	// files has the directories of -k too, because -f builds them as well.
 	files     []string
 	recursive bool
 }
 
-// addFlags adds -f and -R. kind is the type name of -f in the help.
+// addFlags adds -f, -k and -R. kind is the type name of -f in the help.
 func (o *manifestOptions) addFlags(cmd *cobra.Command, kind, usage string) {
 	flags := cmd.Flags()
 	flags.VarP(repeated{&o.files, kind}, "filename", "f", usage+". A file, a directory, or - for standard input. Can be repeated")
-	flags.BoolVarP(&o.recursive, "recursive", "R", false, "Read directories given with --filename recursively")
+	flags.VarP(kustomized{repeated{&o.files, "string"}}, "kustomize", "k", "Build this kustomization directory, without remote bases or plugins, and read it like --filename")
+	flags.BoolVarP(&o.recursive, "recursive", "R", false, "Read directories given with --filename recursively, and build their overlays")
+	mustRegister(cmd, "kustomize", cobra.FixedCompletions(nil, cobra.ShellCompDirectiveFilterDirs))
 }
 
 // validate rejects standard input for both -f and --from.
@@ -34,8 +38,21 @@ func (o *manifestOptions) validate(from string) error {
 	return nil
 }
 
-func (o *manifestOptions) read(in io.Reader) ([]manifest.Object, error) {
-	return manifest.Read(in, o.files, o.recursive)
+// read also accepts blocks of disruption budgets if budgets is set.
+func (o *manifestOptions) read(in io.Reader, budgets bool) (*fileset.Files, error) {
+	return fileset.Read(fileset.Options{Names: o.files, In: in, Recursive: o.recursive, Budgets: budgets})
+}
+
+// withUnrendered adds to an error for files without a wanted object how to get those that another tool makes.
+func withUnrendered(err error, files *fileset.Files) error {
+	if err == nil || len(files.Unrendered) == 0 {
+		return err
+	}
+	u := files.Unrendered[0]
+	if len(files.Objects) == 0 {
+		return fmt.Errorf("%s has no literal manifest: %s", u.Name, u.Advice())
+	}
+	return fmt.Errorf("%w; for %s, %s", err, u.Name, u.Advice())
 }
 
 // noteSkippedKinds prints a note that counts the objects of unsupported kinds.
@@ -55,6 +72,19 @@ func noteIgnored(w io.Writer, place string, fields []string) {
 	if len(fields) > 0 {
 		fmt.Fprintf(w, "note: %s: ignoring unknown fields: %s\n", render.Escape(place), render.Escape(strings.Join(fields, ", ")))
 	}
+}
+
+// kustomized is the flag -k.
+type kustomized struct{ repeated }
+
+func (k kustomized) String() string { return "" }
+
+func (k kustomized) Set(dir string) error {
+	path, err := fileset.Kustomization(dir)
+	if err != nil {
+		return err
+	}
+	return k.repeated.Set(path)
 }
 
 // repeated is a flag that may be given several times, each time with one value.

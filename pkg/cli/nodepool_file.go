@@ -1,51 +1,114 @@
 package cli
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/internal/fileset"
 	"github.com/noderes/kubectl-noderes/pkg/manifest"
+	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// readNodePools reads the NodePools of -f as the API server would store them, and skips other kinds.
-func (o *BudgetsOptions) readNodePools() ([]karpenter.NodePool, error) {
-	objects, err := manifest.ReadWithBudgets(o.In, o.manifests.files, o.manifests.recursive)
+// poolSet is NodePools that can be in one cluster. Overlays that have a NodePool of the same name are in different sets.
+type poolSet struct {
+	pools   []karpenter.NodePool
+	sources map[string]diagnose.BudgetSource
+}
+
+// readNodePools reads the NodePools of -f as the API server would store them, and skips other kinds. unread are those whose budgets
+// only Terraform knows.
+func (o *BudgetsOptions) readNodePools() (sets []poolSet, unread []report.FailedRead, err error) {
+	files, err := o.manifests.read(o.In, true)
 	if err != nil {
+		return nil, nil, err
+	}
+	for _, object := range files.Objects {
+		switch {
+		case object.Kind == "Provisioner":
+			return nil, nil, object.Wrap(errors.New("NodePools replaced Provisioners in Karpenter 0.33"))
+		case misspelledKind(object.Kind) == "NodePool":
+			return nil, nil, object.Wrap(fmt.Errorf("unknown kind %s: did you mean NodePool?", object.Kind))
+		case object.Kind != "NodePool":
+		case object.DependsOnExpression("spec", "disruption", "budgets"):
+			unread = append(unread, report.FailedRead{Request: "check " + object.Place, Reason: report.FailureInsufficient, Error: object.UnknownAdvice()})
+		default:
+			if sets, err = o.addNodePool(sets, object); err != nil {
+				return nil, nil, object.Wrap(err)
+			}
+		}
+	}
+	switch {
+	case len(sets) == 0 && len(unread) > 0:
+		return nil, nil, incompleteError(unread)
+	case len(sets) == 0:
+		return nil, nil, withUnrendered(fmt.Errorf("no NodePool found in %s", manifest.Kinds(files.Manifests())), files)
+	case o.output == formatText:
+		noteSkippedKinds(o.ErrOut, files.Manifests(), func(kind string) bool { return kind == "NodePool" })
+	}
+	for _, u := range files.Unrendered {
+		tell(o.ErrOut, "note: skipped "+u.Name+"; if it has NodePools, "+u.Advice())
+	}
+	return sets, unread, nil
+}
+
+func (o *BudgetsOptions) addNodePool(sets []poolSet, object fileset.Object) ([]poolSet, error) {
+	if err := object.FillUnknown([]byte(neutralNodePool)); err != nil {
 		return nil, err
 	}
-	var pools []karpenter.NodePool
-	for _, object := range objects {
-		if object.Kind == "Provisioner" {
-			return nil, object.Wrap(errors.New("NodePools replaced Provisioners in Karpenter 0.33"))
+	from := diagnose.BudgetSource{ValuesKey: object.ValuesKey, Overlay: object.Overlay}
+	pool, ignored, err := parseNodePool(object.Object, o.karpenter.version)
+	if err != nil {
+		var found bool
+		if pool, found = budgetsAlone(object.Object, o.karpenter.version); !found {
+			return nil, err
 		}
-		if object.Kind != "NodePool" && strings.EqualFold(object.Kind, "NodePool") {
-			return nil, object.Wrap(fmt.Errorf("unknown kind %s: did you mean NodePool?", object.Kind))
-		}
-		if object.Kind != "NodePool" {
-			continue
-		}
-		pool, ignored, err := parseNodePool(object, o.karpenter.version)
-		if err != nil {
-			return nil, object.Wrap(err)
-		}
-		// An unknown field of a budget is a finding.
-		noteIgnored(o.ErrOut, object.Place, slices.DeleteFunc(ignored, func(field string) bool { return strings.HasPrefix(field, "spec.disruption.budgets[") }))
-		if slices.ContainsFunc(pools, func(p karpenter.NodePool) bool { return p.Name == pool.Name }) {
-			return nil, object.Wrap(fmt.Errorf("duplicate NodePool %s", pool.Name))
-		}
-		pools = append(pools, pool)
+		from.Invalid = err.Error()
 	}
-	if o.output == formatText && len(pools) > 0 {
-		noteSkippedKinds(o.ErrOut, objects, func(kind string) bool { return kind == "NodePool" })
+	// An unknown field of a budget is a finding.
+	noteIgnored(o.ErrOut, object.Place, slices.DeleteFunc(ignored, func(field string) bool { return strings.HasPrefix(field, "spec.disruption.budgets[") }))
+	i := 0
+	for ; i < len(sets); i++ {
+		other, taken := sets[i].sources[pool.Name]
+		if !taken {
+			break
+		}
+		if other.Overlay == from.Overlay {
+			return nil, fmt.Errorf("duplicate NodePool %s", pool.Name)
+		}
 	}
-	if len(pools) == 0 {
-		return nil, fmt.Errorf("no NodePool found in %s", manifest.Kinds(objects))
+	if i == len(sets) {
+		sets = append(sets, poolSet{sources: map[string]diagnose.BudgetSource{}})
 	}
-	return pools, nil
+	sets[i].pools, sets[i].sources[pool.Name] = append(sets[i].pools, pool), from
+	return sets, nil
+}
+
+// neutralNodePool has values from which no rule concludes anything, for fields that are unknown or invalid.
+const neutralNodePool = `{"apiVersion":"karpenter.sh/v1","kind":"NodePool","spec":{"template":{"spec":{"expireAfter":"Never"}},"disruption":{"consolidateAfter":"0s"}}}`
+
+// budgetsAlone is a NodePool with only the budgets of an invalid one. found is false if it has none, or the fault is in them.
+func budgetsAlone(object manifest.Object, version string) (pool karpenter.NodePool, found bool) {
+	var written, alone map[string]any
+	if json.Unmarshal(object.JSON, &written) != nil || json.Unmarshal([]byte(neutralNodePool), &alone) != nil {
+		return pool, false
+	}
+	path := []string{"spec", "disruption", "budgets"}
+	budgets, _, _ := unstructured.NestedFieldNoCopy(written, path...)
+	if budgets == nil || unstructured.SetNestedField(alone, budgets, path...) != nil {
+		return pool, false
+	}
+	alone["metadata"] = map[string]any{"name": object.Name}
+	object.JSON, _ = json.Marshal(alone) // it was decoded from JSON
+	pool, _, err := parseNodePool(object, version)
+	return pool, err == nil
 }
 
 // parseNodePool defaults and validates a NodePool as the API server does. The error lists every violation, and ignored the unknown fields.

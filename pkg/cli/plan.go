@@ -41,9 +41,9 @@ func NewCmdPlan(streams genericiooptions.IOStreams) *cobra.Command {
 			the most nodes, and what each saves and risks. With -f, it simulates your own changes
 			instead. The command only reads.
 
-			For --fail-on, a saving is info. A change in -f is a warning if it raises the cost, drifts
-			nodes, leaves pods Pending, makes an HPA add replicas, allows spot or sets a limit that a
-			NodePool exceeds.`),
+			For --fail-on, a saving is info. A change in -f is a warning if it drifts nodes, raises the
+			cost, leaves pods Pending, or adds a problem such as a blocker or a limit below usage. What
+			could not be checked exits with 1.`),
 		Example: templates.Examples(`
 			# What would free nodes, and what would it save? (built-in recording)
 			kubectl noderes plan --from demo/fleet
@@ -51,8 +51,8 @@ func NewCmdPlan(streams genericiooptions.IOStreams) *cobra.Command {
 			# Show the commands for one NodePool, and size requests by a week's peaks
 			kubectl noderes plan general --since 7d -o wide
 
-			# Check a change in CI before it is applied
-			kubectl noderes plan -f nodepool.yaml --fail-on warning -o markdown`),
+			# Check a pull request, and write the comment for it
+			kubectl noderes plan -k overlays/prod --fail-on warning -o markdown`),
 		ValidArgsFunction: completeNodePools(&o.sourceOptions),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := o.prepare(args); err != nil {
@@ -69,7 +69,7 @@ func NewCmdPlan(streams genericiooptions.IOStreams) *cobra.Command {
 		formatText, formatWide, formatMarkdown, formatHTML, formatPatch, formatValues, formatPrices, formatJSON, formatYAML, formatJSONPath)
 	o.karpenter.addFlags(cmd)
 	o.karpenter.addPriceFlags(cmd)
-	o.manifests.addFlags(cmd, "string", "NodePools, PodDisruptionBudgets, Deployments, StatefulSets and HPAs to simulate before they are applied")
+	o.manifests.addFlags(cmd, "string", "Manifests to check before they are applied: NodePools, NodeClasses, PodDisruptionBudgets, workloads and HPAs")
 	o.history.addFlags(cmd)
 	cmd.Flags().StringArrayVar(&o.windows, "window", nil, "Schedule of the disruption budget to open if windows block a NodePool at all times, such as '0 20 * * *'. Default: the shortest. Can be repeated")
 	mustRegister(cmd, "window", cobra.NoFileCompletions)
@@ -104,12 +104,15 @@ func (o *planOptions) run(ctx context.Context) (err error) {
 		line.say(fmt.Sprintf("simulating consolidation: run %d", simulations))
 		return ctx.Err()
 	}}
+	want := collect.Request{Removal: collect.WholeCluster, Plan: true}
+	var input *planInput
 	if len(o.manifests.files) > 0 {
-		if options.Files, err = o.readFiles(); err != nil {
+		if input, err = o.readFiles(); err != nil {
 			return err
 		}
+		options.Files, want.Compared = &input.files, input.kinds
+		want.NodeClasses = len(input.files.NodeClasses)+len(input.waiting) > 0
 	}
-	want := collect.Request{Removal: collect.WholeCluster, Plan: true}
 	if o.from == "" && o.history.since > 0 {
 		if want.History, err = o.history.request(); err != nil {
 			return err
@@ -125,6 +128,9 @@ func (o *planOptions) run(ctx context.Context) (err error) {
 	o.data, o.live = s, o.from == ""
 	if o.output == formatPrices {
 		return o.printPriceFile(s)
+	}
+	if input != nil {
+		o.addWaiting(input, s)
 	}
 	line.say("simulating consolidation")
 	r, err := diagnose.Plan(s, options, diagnose.Options{At: o.at, Shrink: o.karpenter.options()})
@@ -163,6 +169,9 @@ func (o *planOptions) show(w io.Writer, r report.Report) error {
 		}
 		if len(o.manifests.files) > 0 {
 			o.asked = append(o.asked, flagWords("-n", o.namespaceFlag)...)
+		}
+		if o.manifests.recursive {
+			o.asked = append(o.asked, "-R")
 		}
 		return o.page(w, []report.Report{r}, nil)
 	case formatValues:

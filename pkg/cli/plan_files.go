@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 
 	appsv1 "k8s.io/api/apps/v1"
 	autoscalingv1 "k8s.io/api/autoscaling/v1"
@@ -15,24 +16,27 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/utils/ptr"
 
+	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/internal/fileset"
+	"github.com/noderes/kubectl-noderes/pkg/internal/nodeclass"
 	"github.com/noderes/kubectl-noderes/pkg/manifest"
+	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-func isPlanned(kind string) bool {
-	switch kind {
-	case "NodePool", "PodDisruptionBudget", "Deployment", "StatefulSet", "HorizontalPodAutoscaler":
-		return true
-	}
-	return false
+// planInput is what plan -f has read. An object with Terraform expressions waits for the cluster's values of those fields.
+type planInput struct {
+	files   diagnose.PlanFiles
+	waiting []fileset.Object
+	kinds   []string
 }
 
-// readFiles reads the objects that plan simulates, and skips other kinds.
-func (o *planOptions) readFiles() (*diagnose.PlanFiles, error) {
-	objects, err := o.manifests.read(o.In)
+// readFiles reads the objects that concern nodes or resources.
+func (o *planOptions) readFiles() (*planInput, error) {
+	read, err := o.manifests.read(o.In, false)
 	if err != nil {
 		return nil, err
 	}
@@ -41,28 +45,97 @@ func (o *planOptions) readFiles() (*diagnose.PlanFiles, error) {
 			return nil, err
 		}
 	}
-	files, seen := &diagnose.PlanFiles{}, map[[3]string]bool{}
-	for _, object := range objects {
-		if !isPlanned(object.Kind) {
+	in, seen := &planInput{}, map[[3]string]fileset.Object{}
+	for _, u := range read.Unrendered {
+		in.unchecked(u.Name, u.Advice())
+	}
+	for _, object := range read.Objects {
+		if meant := misspelledKind(object.Kind); meant != "" {
+			return nil, object.Wrap(fmt.Errorf("unknown kind %s: did you mean %s?", object.Kind, meant))
+		}
+		if roleOf(object.Object) == ignoredKind || object.Unrendered {
 			continue
 		}
-		object.Namespace = cmp.Or(object.Namespace, o.namespaceFlag, metav1.NamespaceDefault)
+		if object.Namespace = cmp.Or(object.Namespace, o.namespaceFlag, metav1.NamespaceDefault); isClusterScoped(object.Object) {
+			object.Namespace = ""
+		}
 		key := [3]string{object.Kind, object.Namespace, object.Name}
-		if object.Name == "" || seen[key] {
+		switch other, twice := seen[key]; {
+		case twice && other.Overlay != "" && object.Overlay != "" && other.Overlay != object.Overlay:
+			return nil, fmt.Errorf("the overlays %s and %s both have %s %s: name the one for this cluster with -k", other.Overlay, object.Overlay, object.Kind, object.Name)
+		case (twice || object.Name == "") && roleOf(object.Object) != comparedKind:
 			return nil, object.Wrap(errors.New("each object needs a name of its own"))
 		}
-		seen[key] = true
-		ignored, err := o.addFile(files, object)
-		if err != nil {
-			return nil, object.Wrap(err)
+		if seen[key] = object; !slices.Contains(in.kinds, object.Kind) {
+			in.kinds = append(in.kinds, object.Kind)
 		}
-		noteIgnored(o.ErrOut, object.Place, ignored)
+		if dependsOnExpression(&object) {
+			in.unchecked(referenceOf(object.Object).String(), object.UnknownAdvice())
+			in.waiting = append(in.waiting, object)
+		} else if err := o.add(in, object.Object); err != nil {
+			return nil, err
+		}
 	}
-	if len(seen) == 0 {
-		return nil, fmt.Errorf("there is no NodePool, PodDisruptionBudget, Deployment, StatefulSet or HorizontalPodAutoscaler in %s", manifest.Kinds(objects))
+	return in, nil
+}
+
+func dependsOnExpression(o *fileset.Object) bool {
+	return o.DependsOnExpression("spec") || o.DependsOnExpression("metadata", "name") || o.DependsOnExpression("metadata", "namespace")
+}
+
+func referenceOf(o manifest.Object) change.Object {
+	return change.Object{APIVersion: o.APIVersion, Kind: o.Kind, Namespace: o.Namespace, Name: o.Name}
+}
+
+func (in *planInput) unchecked(object, why string) {
+	in.files.Unchecked = append(in.files.Unchecked, report.PlanUnchecked{Object: object, Why: why})
+}
+
+// addWaiting checks the literal fields of the objects that the cluster has. They stay listed as unchecked for the others.
+func (o *planOptions) addWaiting(in *planInput, s *snapshot.Snapshot) {
+	for _, object := range in.waiting {
+		stored, err := s.ObjectJSON(referenceOf(object.Object))
+		if err != nil || object.DependsOnExpression("metadata", "name") || object.FillUnknown(stored) != nil {
+			continue
+		}
+		if err := o.add(in, object.Object); err != nil {
+			in.unchecked(referenceOf(object.Object).String(), err.Error())
+		}
 	}
-	noteSkippedKinds(o.ErrOut, objects, isPlanned)
-	return files, nil
+}
+
+// add decodes an object, and leaves the input as it is if that fails.
+func (o *planOptions) add(in *planInput, object manifest.Object) error {
+	files := in.files
+	var ignored []string
+	err := snapshot.CheckQuantities(object.JSON)
+	switch role := roleOf(object); {
+	case err != nil:
+	case role == classKind:
+		files.NodeClasses, err = append(files.NodeClasses, diagnose.PlanObject{Object: referenceOf(object), JSON: object.JSON}), validateClass(object)
+	case role == comparedKind:
+		files.Others = append(files.Others, diagnose.PlanObject{Object: referenceOf(object), JSON: object.JSON})
+	default:
+		ignored, err = o.addFile(&files, object)
+	}
+	if err != nil {
+		return object.Wrap(err)
+	}
+	in.files = files
+	noteIgnored(o.ErrOut, object.Place, ignored)
+	return nil
+}
+
+func validateClass(object manifest.Object) error {
+	provider := nodeclass.Of(object.Kind)
+	if provider == nil {
+		return nil
+	}
+	class, err := provider.Decode(object.JSON)
+	if err == nil && !class.Whole() {
+		err = fmt.Errorf("the %s has no spec.%s: give the whole object, not a patch", object.Kind, provider.Required)
+	}
+	return err
 }
 
 func (o *planOptions) addFile(files *diagnose.PlanFiles, object manifest.Object) (ignored []string, err error) {

@@ -275,11 +275,18 @@ func (o *WhatIfOptions) templates() ([]diagnose.Template, error) {
 	if len(o.manifests.files) == 0 {
 		return nil, nil
 	}
-	objects, err := o.manifests.read(o.In)
+	files, err := o.manifests.read(o.In, false)
 	if err != nil {
 		return nil, err
 	}
+	for _, object := range files.Objects {
+		if diagnose.HoldsPod(object.Kind) && object.DependsOnExpression("spec") {
+			return nil, object.Wrap(errors.New(object.UnknownAdvice()))
+		}
+	}
+	objects := files.Manifests()
 	found, err := diagnose.Templates(objects)
+	err = withUnrendered(err, files)
 	if err == nil && o.output == formatText {
 		noteSkippedKinds(o.ErrOut, objects, diagnose.HoldsPod)
 		if len(found) > 1 {

@@ -83,6 +83,28 @@ func filter(name string, value any, parent map[string]any, program *settings) an
 		return redactAttributes(value)
 	case name == "annotations":
 		return redactAnnotations(value)
+	case name == "hashed-annotations":
+		return replaceTexts(value, allowlist.HashedAnnotation)
+	case name == "digest":
+		return replaceTexts(value, func(_, text string) string { return mask.Digest(text) })
+	}
+	return nil
+}
+
+// replaceTexts replaces a text, or each value of a map. An empty map stays, because Karpenter hashes it.
+func replaceTexts(value any, replace func(key, text string) string) any {
+	switch value := value.(type) {
+	case string:
+		return replace("", value)
+	case map[string]any:
+		for key, item := range value {
+			if text, isText := item.(string); isText {
+				value[key] = replace(key, text)
+			} else {
+				delete(value, key)
+			}
+		}
+		return value
 	}
 	return nil
 }

@@ -48,7 +48,7 @@ var collectedKinds = map[string]any{
 	"persistentvolumes": corev1.PersistentVolume{}, "persistentvolumeclaims": corev1.PersistentVolumeClaim{}, "poddisruptionbudgets": policyv1.PodDisruptionBudget{},
 	"deployments": appsv1.Deployment{}, "replicasets": appsv1.ReplicaSet{}, "statefulsets": appsv1.StatefulSet{}, "daemonsets": appsv1.DaemonSet{},
 	"jobs": batchv1.Job{}, "cronjobs": batchv1.CronJob{}, rulesReviews: authorizationv1.SelfSubjectRulesReview{},
-	NodePools: karpenter.NodePool{}, "nodeclaims.karpenter.sh": karpenter.NodeClaim{}, provisioners: provisioner{}, ec2NodeClasses: provisioner{},
+	NodePools: karpenter.NodePool{}, "nodeclaims.karpenter.sh": karpenter.NodeClaim{}, provisioners: provisioner{}, ec2NodeClasses: provisioner{}, aksNodeClasses: provisioner{},
 	resourceClaims: resourcev1.ResourceClaim{}, resourceSlices: resourcev1.ResourceSlice{}, deviceClasses: resourcev1.DeviceClass{},
 	"configmaps": corev1.ConfigMap{}, vpas: provisioner{},
 	"horizontalpodautoscalers": autoscalingv2.HorizontalPodAutoscaler{}, "controllerrevisions": controllerRevision{}, "replicationcontrollers": corev1.ReplicationController{},
@@ -212,7 +212,7 @@ func TestAllowlistNamesExist(t *testing.T) {
 			if word[0] == '+' {
 				name = word[1:]
 			}
-			if words[name] == nil && !slices.Contains([]string{"", "mask", "annotations", "sizing", "sizing-args", "settings", "env", "sizing-env", "path", "empty", "stock", "topology", "writers", "resizes"}, name) {
+			if words[name] == nil && !slices.Contains([]string{"", "mask", "annotations", "sizing", "sizing-args", "settings", "env", "sizing-env", "path", "empty", "stock", "topology", "writers", "resizes", "digest", "hashed-annotations"}, name) {
 				t.Errorf("%s: %s", section, word)
 			}
 		}

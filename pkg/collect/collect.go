@@ -54,6 +54,9 @@ type Request struct {
 	NodePools []string
 	// Plan adds to WholeCluster what decides whether a plan may change a workload, and what its pods use.
 	Plan bool
+	// NodeClasses adds to WholeCluster those that are in use, and Compared the objects of these kinds, for a comparison with files.
+	NodeClasses bool
+	Compared    []string
 	// Access bounds how; the zero value is AccessAPI. NodePods says how node pods
 	// are made.
 	Access   Access

@@ -120,13 +120,16 @@ func (c *collector) removal(ctx context.Context, want Request) {
 			part.Go(func() { _ = c.whole(ctx, list.resource, list.path, "") })
 		}
 	}
+	for _, kind := range want.Compared {
+		part.Go(func() { c.compared(ctx, kind) })
+	}
 	if autoscaled {
 		part.Go(func() { c.eventsBy(ctx, autoscalerSource) })
 	}
 	if served {
 		part.Go(func() {
 			_ = c.whole(ctx, "nodeclaims.karpenter.sh", version+"/nodeclaims", "")
-			c.driftedImages(ctx)
+			c.nodeClasses(ctx, want.NodeClasses)
 		})
 	}
 	if h := want.History; h != nil && h.Since > 0 {

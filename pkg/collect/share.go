@@ -74,7 +74,7 @@ func redactClusterFile(name string, data []byte, asked func(string) bool) []byte
 		return mask.Log(data)
 	}
 	resource := strings.TrimSuffix(path.Base(name), path.Ext(name))
-	if _, known := kinds[resource]; !known && !slices.Contains([]string{NodePools, "nodeclaims.karpenter.sh", provisioners, ec2NodeClasses, kubeletstats.PodMetrics}, resource) {
+	if _, known := kinds[resource]; !known && !slices.Contains([]string{NodePools, "nodeclaims.karpenter.sh", provisioners, ec2NodeClasses, aksNodeClasses, kubeletstats.PodMetrics}, resource) {
 		return nil
 	}
 	return redactList(data, resource, asked)

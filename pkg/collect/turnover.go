@@ -25,7 +25,6 @@ import (
 )
 
 const (
-	ec2NodeClasses = "ec2nodeclasses.karpenter.k8s.aws"
 	// maxShortLivedNodes bounds the nodes of each NodePool whose pods budgets reads.
 	maxShortLivedNodes = 5
 )
@@ -103,16 +102,6 @@ func (c *collector) shortLivedPods(ctx context.Context) {
 				c.gap("cluster/pods.json", err, "list pods of all namespaces")
 			}
 		})
-	}
-}
-
-// driftedImages reads the EC2NodeClasses if a node has drifted from the image that its class selects.
-func (c *collector) driftedImages(ctx context.Context) {
-	if slices.ContainsFunc(c.keptClaims(), func(claim karpenter.NodeClaim) bool {
-		drifted := claim.Condition(karpenter.ConditionDrifted)
-		return drifted != nil && drifted.Reason == "AMIDrift"
-	}) {
-		_ = c.whole(ctx, ec2NodeClasses, "/apis/karpenter.k8s.aws/v1/ec2nodeclasses", "")
 	}
 }
 

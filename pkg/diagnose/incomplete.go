@@ -28,6 +28,7 @@ const (
 	forPools             // NodePools, which also bound the size of a fix
 	forBudgets           // what else the budgets of NodePools and node groups need
 	forScaleDown         // what else decides whether a node is removed
+	forFiles             // is compared with the files of plan -f, which reports what it could not check
 )
 
 // readUses are by the file's name below cluster/, without its extension.
@@ -38,8 +39,8 @@ var readUses = map[string]readUse{
 	"nodepools.karpenter.sh":  forPools,
 	"nodeclaims.karpenter.sh": forBudgets, "provisioners.karpenter.sh": forBudgets,
 	"cluster-autoscaler-status": forBudgets, "leases": forBudgets,
-	"poddisruptionbudgets": forScaleDown, "karpenter-metrics": forScaleDown, "ec2nodeclasses.karpenter.k8s.aws": forScaleDown,
-	"replicationcontrollers": forScaleDown,
+	"poddisruptionbudgets": forScaleDown, "karpenter-metrics": forScaleDown, "replicationcontrollers": forScaleDown,
+	"ec2nodeclasses.karpenter.k8s.aws": forFiles, "aksnodeclasses.karpenter.azure.com": forFiles,
 }
 
 func useOf(g snapshot.FailedRead) readUse {
@@ -111,6 +112,8 @@ func (d dependencies) include(g snapshot.FailedRead) bool {
 		return !d.measured || !failedRead(g).LacksPermission()
 	case strings.HasPrefix(g.Path, program.LogsFolder+"/"):
 		return d.logs != "" && strings.HasPrefix(g.Path, d.logs+"/")
+	case use == forFiles:
+		return false
 	case use == forFix:
 		return d.fix
 	case use == forPools:

@@ -36,6 +36,13 @@ func PriceFile(s *snapshot.Snapshot, o Options) (string, error) {
 
 // Plan simulates where NodePools and Cluster Autoscaler's node groups settle, and which changes free nodes. Errors as of [NodePool].
 func Plan(s *snapshot.Snapshot, p PlanOptions, o Options) (report.Report, error) {
+	if p.Files != nil {
+		return planFiles(s, p, o)
+	}
+	return planReport(s, p, o)
+}
+
+func planReport(s *snapshot.Snapshot, p PlanOptions, o Options) (report.Report, error) {
 	gaps := &gap.Log{}
 	o.Shrink.Since, o.Shrink.Until = cmp.Or(o.Shrink.Since, p.Since), cmp.Or(o.Shrink.Until, p.Until)
 	c := o.removal(s, gaps)

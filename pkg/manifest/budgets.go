@@ -16,6 +16,9 @@ import (
 // Unnamed is the name of a NodePool that was made from a block without one.
 const Unnamed = "unnamed"
 
+// valuesKeyField carries [Object.ValuesKey] from a block to its object.
+const valuesKeyField = "noderes.dev/values-key"
+
 // ReadWithBudgets is [Read] that also accepts a document without a kind if it has budgets: a bare budgets or disruption block, the
 // list itself, or Helm values with such blocks at any depth. Each block becomes a NodePool.
 func ReadWithBudgets(in io.Reader, names []string, recursive bool) ([]Object, error) {
@@ -33,8 +36,8 @@ func asNodePools(document []byte) []byte {
 			root = map[string]any{"budgets": items}
 		}
 	}
-	var found blocks
-	if found.find(root, ""); len(found.pools) == 0 {
+	found := blocks{values: !isExcerpt(root)}
+	if found.find(root, "", ""); len(found.pools) == 0 {
 		return document
 	}
 	list, err := json.Marshal(map[string]any{"kind": "List", "items": found.pools})
@@ -44,17 +47,27 @@ func asNodePools(document []byte) []byte {
 	return list
 }
 
+// poolFields are the keys of a NodePool, of its spec and of its disruption block.
+var poolFields = []string{"apiVersion", "metadata", "spec", "template", "limits", "weight", "replicas", "disruption", "budgets", "consolidationPolicy", "consolidateAfter", "expireAfter"}
+
+// isExcerpt reports whether a document is cut from a NodePool, so that its list of budgets is the whole list.
+func isExcerpt(root any) bool {
+	fields, isMap := root.(map[string]any)
+	return isMap && !slices.ContainsFunc(slices.Collect(maps.Keys(fields)), func(key string) bool { return !slices.Contains(poolFields, key) })
+}
+
 type blocks struct {
-	pools []any
-	names map[string]int
+	pools  []any
+	names  map[string]int
+	values bool
 }
 
 // find walks a document. name is the nearest key or name field above, which is what values call a pool.
-func (b *blocks) find(value any, name string) {
+func (b *blocks) find(value any, name, path string) {
 	switch value := value.(type) {
 	case []any:
-		for _, item := range value {
-			b.find(item, name)
+		for i, item := range value {
+			b.find(item, name, path+"["+strconv.Itoa(i)+"]")
 		}
 	case map[string]any:
 		metadata, _ := value["metadata"].(map[string]any)
@@ -62,43 +75,50 @@ func (b *blocks) find(value any, name string) {
 		inMetadata, _ := metadata["name"].(string)
 		name = cmp.Or(own, inMetadata, name)
 		if value["kind"] == nil {
-			b.addOwn(value, name)
-			b.findBelow(value, name)
+			b.addOwn(value, name, path)
+			b.findBelow(value, name, path)
 		}
 	}
 }
 
 // addOwn adds the blocks that are fields of a map. A list of budgets belongs to the disruption block beside it, unless that has its own.
-func (b *blocks) addOwn(value map[string]any, name string) {
+func (b *blocks) addOwn(value map[string]any, name, path string) {
 	disruption, hasDisruption := value["disruption"].(map[string]any)
 	budgets, hasBudgets := value["budgets"].([]any)
 	if hasDisruption && hasBudgets && disruption["budgets"] == nil {
 		disruption["budgets"], hasBudgets = budgets, false
 	}
 	if hasDisruption {
-		b.add(disruption, name)
+		b.add(disruption, name, below(path, "disruption"))
 	}
 	if hasBudgets {
-		b.add(map[string]any{"budgets": budgets, "consolidationPolicy": value["consolidationPolicy"], "consolidateAfter": value["consolidateAfter"]}, name)
+		b.add(map[string]any{"budgets": budgets, "consolidationPolicy": value["consolidationPolicy"], "consolidateAfter": value["consolidateAfter"]}, name, below(path, "budgets"))
 	}
 }
 
-func (b *blocks) findBelow(value map[string]any, name string) {
+func (b *blocks) findBelow(value map[string]any, name, path string) {
 	for _, key := range slices.Sorted(maps.Keys(value)) {
 		switch disruption, isMap := value[key].(map[string]any); {
 		case key == "disruption" && isMap: // its own budgets have been added
-			b.findBelow(disruption, name)
-		case key == "spec":
-			b.find(value[key], name)
+			b.findBelow(disruption, name, below(path, key))
+		case key == "spec", key == "consolidation": // sections of a pool
+			b.find(value[key], name, below(path, key))
 		default:
-			b.find(value[key], key)
+			b.find(value[key], key, below(path, key))
 		}
 	}
 }
 
+// below bounds the path, which would otherwise grow with the depth of a document.
+func below(path, key string) string {
+	const maxPath = 200
+	path = strings.TrimPrefix(path+"."+key, ".")
+	return path[:min(len(path), maxPath)]
+}
+
 var notInName = regexp.MustCompile(`[^a-z0-9]+`)
 
-func (b *blocks) add(disruption map[string]any, name string) {
+func (b *blocks) add(disruption map[string]any, name, path string) {
 	const maxName = 50
 	name = notInName.ReplaceAllString(strings.ToLower(name), "-")
 	name = cmp.Or(strings.Trim(name[:min(len(name), maxName)], "-"), Unnamed)
@@ -113,6 +133,13 @@ func (b *blocks) add(disruption map[string]any, name string) {
 	}
 	// A block does not show expireAfter, so nothing must be concluded from its default.
 	template := map[string]any{"spec": map[string]any{"expireAfter": "Never"}}
-	b.pools = append(b.pools, map[string]any{"apiVersion": "karpenter.sh/v1", "kind": "NodePool", "metadata": map[string]any{"name": name},
-		"spec": map[string]any{"disruption": disruption, "template": template}})
+	pool := map[string]any{"apiVersion": "karpenter.sh/v1", "kind": "NodePool", "metadata": map[string]any{"name": name},
+		"spec": map[string]any{"disruption": disruption, "template": template}}
+	if b.values {
+		pool[valuesKeyField] = path
+		if budgets, isList := disruption["budgets"].([]any); isList && len(budgets) == 0 {
+			delete(disruption, "budgets") // how values say "not set"
+		}
+	}
+	b.pools = append(b.pools, pool)
 }

@@ -24,6 +24,8 @@ type Object struct {
 	JSON                              []byte
 	// File is where it was read, "-" for standard input; Place also which of several documents or items it is.
 	File, Place string
+	// ValuesKey is set for a NodePool that was made from Helm values: the path of its block. A template may add to such a block.
+	ValuesKey string
 
 	template string // what a template would still fill in there, "" for nothing
 }
@@ -111,7 +113,7 @@ func parseText(text []byte, file string, complete completion) ([]Object, error) 
 		}
 	}
 	if len(objects) == 0 {
-		return nil, fmt.Errorf("%s %w", file, errEmpty)
+		return nil, fmt.Errorf("%s %w", file, ErrEmpty)
 	}
 	return objects, nil
 }
@@ -137,7 +139,8 @@ func notYAML(document []byte) string {
 	return ""
 }
 
-var errEmpty = errors.New("contains no object")
+// ErrEmpty is the error for a file without an object.
+var ErrEmpty = errors.New("contains no object")
 
 // maxKind is the most that the API server takes for the name of a kind.
 const maxKind = 63
@@ -152,7 +155,8 @@ func (o Object) items(nested bool) ([]Object, error) {
 			GenerateName string `json:"generateName"`
 			Namespace    string `json:"namespace"`
 		} `json:"metadata"`
-		Items []json.RawMessage `json:"items"`
+		Items     []json.RawMessage `json:"items"`
+		ValuesKey string            `json:"noderes.dev/values-key"`
 	}
 	if start := bytes.TrimSpace(o.JSON); !nested && bytes.HasPrefix(start, []byte("[{")) { // the items of a list, as jq prints them
 		o.JSON = slices.Concat([]byte(`{"kind":"List","items":`), start, []byte("}"))
@@ -166,6 +170,9 @@ func (o Object) items(nested bool) ([]Object, error) {
 	o.APIVersion, o.Kind, o.Namespace, o.Name = head.APIVersion, head.Kind, head.Metadata.Namespace, head.Metadata.Name
 	if o.Name == "" {
 		o.Name = head.Metadata.GenerateName
+	}
+	if o.ValuesKey = head.ValuesKey; o.ValuesKey != "" {
+		o.JSON = withoutField(o.JSON, valuesKeyField)
 	}
 	switch {
 	case o.Kind == "":
@@ -192,6 +199,15 @@ func (o Object) items(nested bool) ([]Object, error) {
 		objects = append(objects, found...)
 	}
 	return objects, nil
+}
+
+// withoutField removes a field of an object that is known to be valid JSON.
+func withoutField(object []byte, name string) []byte {
+	var fields map[string]json.RawMessage
+	_ = json.Unmarshal(object, &fields)
+	delete(fields, name)
+	without, _ := json.Marshal(fields)
+	return without
 }
 
 // withKind adds the kind to an item of a typed list, as in a response of the API server.

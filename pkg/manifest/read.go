@@ -1,5 +1,4 @@
-// Package manifest reads objects from files as people keep them for kubectl: several documents, lists, folders, other encodings. kubectl's
-// own builder would add 15 MB of kustomize to the program.
+// Package manifest reads objects from files as people keep them for kubectl: several documents, lists, folders, other encodings.
 package manifest
 
 import (
@@ -45,14 +44,9 @@ func read(in io.Reader, names []string, recursive bool, complete completion) ([]
 			if err != nil {
 				return nil, err
 			}
-			found, err := parse(data, file, complete)
-			if err != nil && !(errors.Is(err, errEmpty) && file != name) { // as in a folder
+			found, err := decode(data, file, complete)
+			if err != nil && !(errors.Is(err, ErrEmpty) && file != name) { // as in a folder
 				return nil, err
-			}
-			for i := range found {
-				if err := found[i].admit(); err != nil {
-					return nil, err
-				}
 			}
 			if objects = append(objects, found...); len(objects) > maxObjects {
 				return nil, fmt.Errorf("%s: more than %d objects", file, maxObjects)
@@ -60,6 +54,19 @@ func read(in io.Reader, names []string, recursive bool, complete completion) ([]
 		}
 	}
 	return objects, nil
+}
+
+// Decode is [Read] for a text that another tool has made of a file.
+func Decode(data []byte, file string) ([]Object, error) { return decode(data, file, nil) }
+
+func decode(data []byte, file string, complete completion) ([]Object, error) {
+	found, err := parse(data, file, complete)
+	for i := range found {
+		if err := found[i].admit(); err != nil {
+			return nil, err
+		}
+	}
+	return found, err
 }
 
 // admit takes an object across the boundary for all input. Only the kinds that commands read must have valid names: a ConfigMap

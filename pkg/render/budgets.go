@@ -18,7 +18,7 @@ func budgets(pools []report.NodePoolBudgets) []table {
 	var out []table
 	for _, pool := range pools {
 		if pool.Week != nil {
-			out = append(out, weekTable(pool).titled("WEEK OF "+Escape(pool.NodePool), "nodes that can be disrupted at once ("+Escape(pool.Week.Zone)+")"))
+			out = append(out, weekTable(pool).titled("WEEK OF "+Escape(pool.NodePool), "nodes that can be disrupted at once ("+Escape(weekZone(pool.Week))+")"))
 		}
 		remark := ""
 		if pool.Nodes != nil {

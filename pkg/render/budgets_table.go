@@ -50,7 +50,7 @@ func (p *page) week(pool report.NodePoolBudgets, r report.Report) {
 	if pool.Week == nil {
 		return
 	}
-	p.prose(0, p.palette.strong, "NodePool "+pool.NodePool+": nodes that can be disrupted at once ("+pool.Week.Zone+")")
+	p.prose(0, p.palette.strong, "NodePool "+pool.NodePool+": nodes that can be disrupted at once ("+weekZone(pool.Week)+")")
 	t := weekTable(pool)
 	if pool.Nodes != nil {
 		t.rows = append(t.rows, nowRows(pool, r)...)
@@ -60,6 +60,13 @@ func (p *page) week(pool report.NodePoolBudgets, r report.Report) {
 		p.prose(0, p.palette.plain, note)
 	}
 	p.blank()
+}
+
+func weekZone(week *report.BudgetWeek) string {
+	if week.Offset == "" {
+		return week.Zone
+	}
+	return week.Zone + ", UTC" + week.Offset
 }
 
 func weekTable(pool report.NodePoolBudgets) table {

@@ -71,7 +71,7 @@ func planTables(r report.Report, s Style, room planRoom) *page {
 			p.block(0, t, 1)
 		}
 	}
-	p.prose(0, p.palette.strong, planHeadline(plan))
+	p.prose(0, p.palette.strong, planHeadline(r))
 	for _, line := range planOutlook(r) {
 		p.prose(0, p.palette.plain, line)
 	}
@@ -140,7 +140,7 @@ func (v View) Plan() PlanText {
 		t.title, t.keys = title, 1
 		return exported([]table{t})
 	}
-	out := PlanText{Headline: planHeadline(plan), Later: planOutlook(v.r), Result: planResult(v.r, true), Warnings: planWarnings(v.r, planAll.warnings),
+	out := PlanText{Headline: planHeadline(v.r), Later: planOutlook(v.r), Result: planResult(v.r, true), Warnings: planWarnings(v.r, planAll.warnings),
 		Usage: planUsage(plan.Requests, true), Idle: titled("Used and requested", planIdle(plan, planAll.workloads, true)),
 		Steps: titled("Steps", planSteps(plan, math.MaxInt, planAll.changes)), Pools: titled("Pools", planPools(plan)), Kept: titled("Nodes that stay", planKept(plan))}
 	for _, step := range plan.Steps {
@@ -156,8 +156,15 @@ func planCount(n int, noun string) string {
 	return strconv.Itoa(n) + " " + noun
 }
 
-// planHeadline is the total saving, or without steps the forecast.
-func planHeadline(plan *report.Plan) string {
+func planHeadline(r report.Report) string {
+	if r.Plan.Applied != nil {
+		return changeOf(r).headline
+	}
+	return planSaving(r.Plan)
+}
+
+// planSaving is the total saving, or without steps the forecast.
+func planSaving(plan *report.Plan) string {
 	if plan.Saves == nil || len(plan.Steps) == 0 {
 		return planForecast(plan)
 	}
@@ -186,6 +193,9 @@ func planHeadline(plan *report.Plan) string {
 // planOutlook is what happens without a change, as far as the headline does not say it.
 func planOutlook(r report.Report) (lines []string) {
 	plan := r.Plan
+	if plan.Applied != nil {
+		lines = changeOf(r).details
+	}
 	if plan.Saves != nil && len(plan.Steps) > 0 {
 		lines = append(lines, "Now: "+planForecast(plan))
 		if removesAll := plan.Applied == nil && plan.Steps[len(plan.Steps)-1].After.Nodes == 0; removesAll {

@@ -18,7 +18,12 @@ func PlanMarkdown(w io.Writer, r report.Report) error {
 		}
 	}
 	plan := r.Plan
-	b.WriteString("**" + markdownText(planHeadline(plan)) + "**\n")
+	b.WriteString("**" + markdownText(planHeadline(r)) + "**\n")
+	if plan.Applied != nil {
+		markdownChange(&b, r, paragraphs)
+		_, err := io.WriteString(w, b.String())
+		return err
+	}
 	paragraphs("", planOutlook(r))
 	planTable(&b, planPools(plan))
 	planTable(&b, planSteps(plan, math.MaxInt, planAll.changes))
@@ -43,6 +48,20 @@ func PlanMarkdown(w io.Writer, r report.Report) error {
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
+}
+
+// markdownChange is the comment on a pull request: all that a reviewer must read, with the tables folded.
+func markdownChange(b *strings.Builder, r report.Report, paragraphs func(prefix string, lines []string)) {
+	paragraphs("", planOutlook(r))
+	paragraphs("**Warning:** ", planWarnings(r, planAll.warnings))
+	markdownIncomplete(b, r)
+	paragraphs("**Note:** ", planGaps(r))
+	b.WriteString("\n<details><summary>What was checked</summary>\n")
+	planTable(b, planSteps(r.Plan, math.MaxInt, planAll.changes))
+	planTable(b, planPools(r.Plan))
+	paragraphs("", planResult(r, true))
+	planTable(b, planKept(r.Plan))
+	b.WriteString("\n</details>\n")
 }
 
 func planTable(b *strings.Builder, t table) {

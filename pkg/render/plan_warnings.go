@@ -10,14 +10,10 @@ import (
 
 // planWarnings returns one line for each kind of caution, with up to limit texts. With -f, each caution has a line of its own.
 func planWarnings(r report.Report, limit int) []string {
-	lines := planApplied(r)
 	if r.Plan.Applied != nil {
-		for _, step := range r.Plan.Steps {
-			lines = append(lines, step.Cautions...)
-		}
-		return lines
+		return changeOf(r).warnings
 	}
-	return append(lines, planStepWarnings(r.Plan.Steps, limit)...)
+	return planStepWarnings(r.Plan.Steps, limit)
 }
 
 // planStepWarnings gives each text once, behind the steps that have it and in their order. It shows at most limit of each kind.
@@ -59,33 +55,4 @@ func planGaps(r report.Report) (lines []string) {
 		lines = append(lines, strings.ToUpper(line[:1])+line[1:])
 	}
 	return lines
-}
-
-func planApplied(r report.Report) (lines []string) {
-	if a := r.Plan.Applied; a != nil {
-		for _, d := range a.Drift {
-			lines = append(lines, planDrift(d, r))
-		}
-		if len(a.Pending) > 0 {
-			lines = append(lines, fmt.Sprintf("%s would stay Pending: %s.", planCount(len(a.Pending), "pod"), planSome(a.Pending)))
-		}
-	}
-	return lines
-}
-
-func planDrift(d report.PlanDrift, r report.Report) string {
-	text := fmt.Sprintf("NodePool %s: %s would drift (%s).", d.NodePool, planCount(len(d.Nodes), "node"), strings.Join(d.Fields, ", "))
-	switch {
-	case d.AtOnce == 0:
-		return text + " Its budgets allow no replacement for Drifted within a week."
-	case d.Starts.After(r.ObservedAt.Time):
-		return text + fmt.Sprintf(" Its budgets allow %d at a time from %s: %s.", d.AtOnce, rfc3339(d.Starts), planCount(d.Batches, "round"))
-	case d.Remaining == len(d.Nodes):
-		return text + " None would be replaced: each is blocked, or has no replacement."
-	}
-	text += fmt.Sprintf(" Its budgets allow %d at a time: %s.", d.AtOnce, planCount(d.Batches, "round"))
-	if d.Remaining > 0 {
-		text += fmt.Sprintf(" %d of them would stay drifted: blocked, or without a replacement.", d.Remaining)
-	}
-	return text
 }

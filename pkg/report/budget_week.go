@@ -12,6 +12,8 @@ import (
 type BudgetWeek struct {
 	// Zone is the time zone of its times, with the UTC offset in use if that changes during the year.
 	Zone string `json:"zone"`
+	// Offset is the UTC offset, such as "+09:00", of a named zone that has one all year.
+	Offset string `json:"offset,omitempty"`
 	// Reasons are the columns of the rows.
 	Reasons []string  `json:"reasons"`
 	Rows    []WeekRow `json:"rows"`

@@ -165,6 +165,8 @@ const (
 	DriftLoop                   Code = "drift-loop"
 	BudgetWishUnmet             Code = "budget-wish-unmet"
 	BudgetWishMet               Code = "budget-wish-met"
+	BudgetsSound                Code = "budgets-sound"
+	NodePoolInvalid             Code = "nodepool-invalid"
 	BudgetScheduleMismatch      Code = "budget-schedule-mismatch"
 	BudgetZeroNow               Code = "budget-zero-now"
 	BudgetUsedUp                Code = "budget-used-up"

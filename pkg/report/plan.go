@@ -36,8 +36,8 @@ type Plan struct {
 	Usage string `json:"usage,omitempty"`
 	// Bounded: the search or a simulation stopped at its limit, so that more may be saved.
 	Bounded bool `json:"bounded,omitempty"`
-	// Severity is what --fail-on compares: info if a step saves something, warning if the files raise the cost, drift nodes or
-	// leave pods pending.
+	// Severity is what --fail-on compares: info if a step saves something, warning if the files raise the cost, drift nodes,
+	// leave pods pending or add a problem.
 	Severity Severity `json:"severity,omitempty"`
 	// Turnover lists the NodePools whose turnover is high. No step changes them.
 	Turnover []Turnover `json:"turnover,omitempty"`
@@ -139,10 +139,20 @@ type PlanKept struct {
 // PlanApplied lists the effects of the -f files other than the cluster's size.
 type PlanApplied struct {
 	Drift []PlanDrift `json:"drift,omitempty"`
+	// MayDrift are the other nodes that drift if the cloud resolves changed selector terms to something else.
+	MayDrift []PlanDrift `json:"mayDrift,omitempty"`
+	// Unchecked are the objects that concern nodes or resources and were not checked. They make the report incomplete.
+	Unchecked []PlanUnchecked `json:"unchecked,omitempty"`
 	// Pending are the pods, as namespace/name, for which there would be no node.
 	Pending []string `json:"pending,omitempty"`
 	// Replicas are those of the workloads that a HorizontalPodAutoscaler scales.
 	Replicas []PlanReplicas `json:"replicas,omitempty"`
+}
+
+// PlanUnchecked is an object of the files, and why its effect is not known.
+type PlanUnchecked struct {
+	Object string `json:"object"`
+	Why    string `json:"why"`
 }
 
 // PlanReplicas is where a HorizontalPodAutoscaler takes a workload at its current usage.
@@ -201,12 +211,20 @@ type PlanRequest struct {
 	Basis string `json:"basis"`
 }
 
-// PlanDrift is the nodes that a changed NodePool drifts.
+// PlanDrift is the nodes that a changed NodePool or NodeClass drifts.
 type PlanDrift struct {
 	NodePool string `json:"nodePool"`
 	// Fields are those of spec.template that cause it.
 	Fields []string `json:"fields"`
-	Nodes  []string `json:"nodes"`
+	// NodeClassFields are those in the spec of NodeClass, such as "EC2NodeClass default", that cause it.
+	NodeClass       string   `json:"nodeClass,omitempty"`
+	NodeClassFields []string `json:"nodeClassFields,omitempty"`
+	Nodes           []string `json:"nodes"`
+	// Moves are the workloads that have pods on the nodes.
+	Moves []string `json:"moves,omitempty"`
+	// Held is how many of the nodes Karpenter cannot replace, and HeldBy names what blocks them.
+	Held   int      `json:"held,omitempty"`
+	HeldBy []string `json:"heldBy,omitempty"`
 	// AtOnce is how many the budgets let Karpenter replace at a time from Starts on, in Batches rounds; 0 if none within a week.
 	AtOnce  int         `json:"atOnce"`
 	Batches int         `json:"batches,omitempty"`

@@ -50,6 +50,8 @@ var savedKinds = map[string]savedKind{
 	"HorizontalPodAutoscaler": {"horizontalpodautoscalers", "autoscaling/v2", nil},
 	"VerticalPodAutoscaler":   {"verticalpodautoscalers", "autoscaling.k8s.io/v1", nil},
 	"NodePool":                {"nodepools.karpenter.sh", "karpenter.sh/v1", nil},
+	"EC2NodeClass":            {"ec2nodeclasses.karpenter.k8s.aws", "karpenter.k8s.aws/v1", nil},
+	"AKSNodeClass":            {"aksnodeclasses.karpenter.azure.com", "karpenter.azure.com/v1beta1", nil},
 	"NodeClaim":               {"nodeclaims.karpenter.sh", "karpenter.sh/v1", nil},
 }
 

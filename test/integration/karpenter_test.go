@@ -139,7 +139,8 @@ func (s *still) define(ctx context.Context, t *testing.T, file, version, resourc
 	if _, err := s.dynamic.Resource(definitions).Create(ctx, crd, metav1.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	served := schema.GroupVersionResource{Group: "karpenter.sh", Version: version, Resource: resource}
+	group, _, _ := unstructured.NestedString(crd.Object, "spec", "group")
+	served := schema.GroupVersionResource{Group: group, Version: version, Resource: resource}
 	err = wait.PollUntilContextCancel(ctx, 100*time.Millisecond, true, func(ctx context.Context) (bool, error) {
 		_, err := s.dynamic.Resource(served).List(ctx, metav1.ListOptions{})
 		return err == nil, nil
@@ -358,8 +359,8 @@ func TestKarpenterRightsAreNeeded(t *testing.T) {
 					delete(gaps, path)
 				}
 			}
-			// Only a Karpenter without NodePools has Provisioners, and only a node with AMIDrift needs its EC2NodeClass.
-			if without.resource == "provisioners" || without.resource == "ec2nodeclasses" {
+			// Only a Karpenter without NodePools has Provisioners. TestPullRequestOnANodeClass has the rights for NodeClasses.
+			if without.resource == "provisioners" || strings.HasSuffix(without.resource, "nodeclasses") {
 				costsJust(t, without, nil, gaps)
 				return
 			}

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/mask"
 )
 
 //go:embed allowlist.txt
@@ -17,6 +19,17 @@ func Section(name string) *Rule { return allowed().sections[name] }
 
 // KeepsAnnotation reports whether a snapshot has an annotation if the object does.
 func KeepsAnnotation(key string) bool { return allowed().annotations.has(key) }
+
+// HashedAnnotation is what a snapshot has of an annotation in a NodePool's template, where any change drifts nodes.
+func HashedAnnotation(key, value string) string {
+	if KeepsAnnotation(key) {
+		return mask.Text(value)
+	}
+	if digest := mask.Digest(value); digest == value {
+		return digest
+	}
+	return mask.Digest(mask.Text(value)) // a manifest is masked before it is compared
+}
 
 // IsStockReason reports whether Kubernetes writes the messages of a reason or condition type from a fixed template.
 func IsStockReason(reason string) bool { return allowed().stock.has(reason) }

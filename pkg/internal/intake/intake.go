@@ -20,6 +20,7 @@ import (
 // to the decoder.
 func JSON(data []byte) ([]byte, error) {
 	var invalid error
+	masked := masking(data)
 	out := rewriteStrings(data, func(at field, value []byte) (string, bool) {
 		if invalid == nil && at.hasFlagLikeName(value) {
 			invalid = fmt.Errorf(`%.40s %.80q is invalid: a name cannot begin with "-"`, strings.Trim(fmt.Sprintf("%+q", at.key), `"`), mask.Text(string(value)))
@@ -41,9 +42,22 @@ func JSON(data []byte) ([]byte, error) {
 }
 
 // Mask only masks the strings of any JSON.
-func Mask(data []byte) []byte { return rewriteStrings(data, masked) }
+func Mask(data []byte) []byte { return rewriteStrings(data, masking(data)) }
 
-func masked(at field, value []byte) (string, bool) {
+// masking replaces the free text of a NodeClass by its digest. Masking would make two texts that differ in a credential equal.
+func masking(data []byte) func(at field, value []byte) (string, bool) {
+	hasClass := bytes.Contains(data, []byte(`NodeClass"`))
+	return func(at field, value []byte) (string, bool) {
+		isUserData := string(at.parent) == "spec" && string(at.key) == "userData"
+		if isUserData || (hasClass && at.isPrivateInClass()) {
+			digest := mask.Digest(string(value))
+			return digest, digest != string(value)
+		}
+		return maskedText(at, value)
+	}
+}
+
+func maskedText(at field, value []byte) (string, bool) {
 	if maxBytes := at.messageLimit(); maxBytes > 0 {
 		text := mask.Message(string(value), maxBytes)
 		return text, text != string(value)
@@ -100,6 +114,12 @@ func (f field) messageLimit() int {
 		return mask.MaxTerminationBytes
 	}
 	return mask.MaxMessageBytes
+}
+
+// isPrivateInClass is true for the values of tags, and for the account in a selector term.
+func (f field) isPrivateInClass() bool {
+	isAccount := string(f.key) == "owner" || string(f.key) == "ownerID"
+	return string(f.parent) == "tags" || (isAccount && bytes.HasSuffix(f.parent, []byte("SelectorTerms")))
 }
 
 func (f field) isLabel() bool {

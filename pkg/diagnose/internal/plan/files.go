@@ -14,8 +14,6 @@ import (
 	podresource "k8s.io/component-helpers/resource"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
-	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -27,6 +25,12 @@ type Files struct {
 	PDBs      []policyv1.PodDisruptionBudget
 	Workloads []Workload
 	HPAs      []autoscalingv2.HorizontalPodAutoscaler
+	// NodeClasses drift the nodes that use them. Others concern nodes or resources, and pass only if they are as in the cluster.
+	NodeClasses, Others []Object
+	// Unchecked is what the caller could not read.
+	Unchecked []report.PlanUnchecked
+
+	change *Change
 }
 
 // Workload is a Deployment or a StatefulSet.
@@ -42,8 +46,8 @@ const maxReplicas = 50_000
 // tryFiles makes the files the plan's only step.
 func (s *search) tryFiles(out *report.Plan) (*outcome, error) {
 	w := s.start.world
-	applied := &report.PlanApplied{}
-	var changes []string
+	applied := &report.PlanApplied{Unchecked: slices.Concat(s.Files.Unchecked, uncheckedOthers(s.facts.Snap, s.Files.Others))}
+	changes := []string{}
 	applying := func(name string, exists bool) {
 		if !exists {
 			name += " (new)"
@@ -52,9 +56,13 @@ func (s *search) tryFiles(out *report.Plan) (*outcome, error) {
 	}
 	for _, pool := range s.Files.NodePools {
 		applying("NodePool "+pool.Name, w.Cluster.Pools[pool.Name] != nil)
-		if drift := w.applyPool(pool); len(drift.Nodes) > 0 {
-			applied.Drift = append(applied.Drift, drift)
+		if was := w.Cluster.Pools[pool.Name]; was != nil {
+			pool.Status = was.Status
 		}
+		w.SetPool(&pool)
+	}
+	for _, o := range slices.Concat(s.Files.NodeClasses, s.Files.Others) {
+		applying(o.String(), true)
 	}
 	s.usage = readUsage(s.facts.Snap, s.Options)
 	s.hpas, s.hpasErr = facts.ReadHPAs(s.facts.Snap)
@@ -66,7 +74,7 @@ func (s *search) tryFiles(out *report.Plan) (*outcome, error) {
 		} else {
 			cautions = cautions.Warn(report.CautionSideEffect, note)
 		}
-		harms = append(harms, s.belowUsage(&l)...)
+		harms = append(belowUsage(&s.usage, &l, s.workloads[workloadName(l.Ref)], s.podsOf[workloadName(l.Ref)], applied), harms...)
 		exists, err := w.rollOut(l)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", workloadName(l.Ref), err)
@@ -84,6 +92,11 @@ func (s *search) tryFiles(out *report.Plan) (*outcome, error) {
 			return nil, fmt.Errorf("PodDisruptionBudget %s/%s: %w", pdb.Namespace, pdb.Name, err)
 		}
 	}
+	if c := s.Files.change; c != nil {
+		*c = Change{files: s.Files, facts: s.facts, before: s.start.world, after: w}
+	}
+	old := s.start.world.Cluster.Pools
+	w.drift(old, compareClasses(s.facts.Snap, &w, old, s.Files.NodeClasses, applied), applied)
 	after := s.settle(w)
 	removed := after.removed()
 	for i, d := range applied.Drift {
@@ -105,80 +118,12 @@ func (s *search) tryFiles(out *report.Plan) (*outcome, error) {
 	}
 	out.Steps, out.Applied = []report.PlanStep{completed(report.PlanStep{Changes: changes, Risk: risk, Warnings: cautions}, s.start, after)}, applied
 	switch saving := s.saving(s.start, after); {
-	case saving <= -s.least || len(applied.Drift)+len(applied.Pending)+len(harms) > 0:
+	case saving <= -s.least || len(applied.Drift)+len(applied.MayDrift)+len(applied.Pending)+len(harms) > 0:
 		out.Severity = report.Warning
 	case saving >= s.least:
 		out.Severity = report.Info
 	}
 	return after, nil
-}
-
-// applyPool stores a NodePool, and marks the nodes that drift by it.
-func (w *world) applyPool(pool karpenter.NodePool) report.PlanDrift {
-	drift := report.PlanDrift{NodePool: pool.Name}
-	old := w.Cluster.Pools[pool.Name]
-	w.SetPool(&pool)
-	if old == nil {
-		return drift
-	}
-	pool.Status = old.Status
-	hashed, fields := hashedChanges(&old.Spec.Template, &pool.Spec.Template), map[string]bool{}
-	total := 0
-	w.MapNodes(func(n *disruption.Node) *disruption.Node {
-		if name, _ := n.NodePool(); name != pool.Name || !n.Managed() || n.MarkedForDeletion() {
-			return n
-		}
-		total++
-		causes := slices.Clone(hashed)
-		before := disruption.Unsatisfied(n.Labels(), old.Spec.Template.Spec.Requirements)
-		for _, label := range disruption.Unsatisfied(n.Labels(), pool.Spec.Template.Spec.Requirements) {
-			if !slices.Contains(before, label) {
-				causes = append(causes, "spec.requirements["+label+"]")
-			}
-		}
-		if len(causes) == 0 || n.NodeClaim.IsTrue(karpenter.ConditionDrifted) {
-			return n
-		}
-		for _, cause := range causes {
-			fields[cause] = true
-		}
-		drift.Nodes = append(drift.Nodes, n.Name())
-		drifted, claim := *n, *n.NodeClaim
-		claim.Status.Conditions = slices.Concat([]metav1.Condition{{Type: karpenter.ConditionDrifted, Status: metav1.ConditionTrue, LastTransitionTime: metav1.NewTime(w.Known.Now)}}, claim.Status.Conditions)
-		drifted.NodeClaim = &claim
-		return &drifted
-	})
-	drift.Fields = slices.Sorted(maps.Keys(fields))
-	if at, allowed := scaledown.Opens(&pool, karpenter.Drifted, total, w.Known.Now); allowed > 0 && len(drift.Nodes) > 0 {
-		drift.Starts, drift.AtOnce = metav1.NewTime(at), min(allowed, len(drift.Nodes))
-		drift.Batches = (len(drift.Nodes) + drift.AtOnce - 1) / drift.AtOnce
-	}
-	return drift
-}
-
-// hashedChanges are the fields that differ of those in the NodePool's hash, which drift every node (pkg/apis/v1/nodepool.go:Hash).
-func hashedChanges(a, b *karpenter.NodeClaimTemplate) (fields []string) {
-	same := equality.Semantic.DeepEqual
-	sameTaints := func(a, b []corev1.Taint) bool {
-		return len(a) == len(b) && !slices.ContainsFunc(a, func(t corev1.Taint) bool {
-			return !slices.ContainsFunc(b, func(u corev1.Taint) bool { return same(t, u) })
-		})
-	}
-	for field, equal := range map[string]bool{
-		"metadata.labels":             maps.Equal(a.Metadata.Labels, b.Metadata.Labels),
-		"metadata.annotations":        maps.Equal(a.Metadata.Annotations, b.Metadata.Annotations),
-		"spec.taints":                 sameTaints(a.Spec.Taints, b.Spec.Taints),
-		"spec.startupTaints":          sameTaints(a.Spec.StartupTaints, b.Spec.StartupTaints),
-		"spec.nodeClassRef":           a.Spec.NodeClassRef == b.Spec.NodeClassRef,
-		"spec.expireAfter":            a.Spec.ExpireAfter.Set == b.Spec.ExpireAfter.Set && a.Spec.ExpireAfter.Duration == b.Spec.ExpireAfter.Duration,
-		"spec.terminationGracePeriod": same(a.Spec.TerminationGracePeriod, b.Spec.TerminationGracePeriod),
-	} {
-		if !equal {
-			fields = append(fields, field)
-		}
-	}
-	slices.Sort(fields)
-	return fields
 }
 
 // rollOut gives the pods of a workload its template. A pod that needs no more than before stays where it is; the others, and new

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 
-	corev1 "k8s.io/api/core/v1"
 	podresource "k8s.io/component-helpers/resource"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
@@ -57,29 +56,6 @@ func higher(a, b report.Risk) report.Risk {
 		return b
 	}
 	return a
-}
-
-// belowUsage warns of each memory request that the files lower below what a replica uses.
-func (s *search) belowUsage(l *Workload) (out []string) {
-	pods := s.podsOf[workloadName(l.Ref)]
-	if len(pods) == 0 {
-		return nil
-	}
-	most := (&demand{peaks: s.usage.peaks(pods[0])}).most(&s.usage)
-	for _, c := range l.pod(0, nil).Spec.Containers {
-		var highest float64
-		for _, pod := range pods {
-			used, _ := most(pod, c.Name, corev1.ResourceMemory)
-			highest = max(highest, used)
-		}
-		request, was := c.Resources.Requests.Memory(), containerNamed(pods[0], c.Name)
-		if was != nil && request.Cmp(*was.Resources.Requests.Memory()) < 0 && request.AsApproximateFloat64() < highest {
-			used := roundUp(corev1.ResourceMemory, highest, false)
-			out = append(out, fmt.Sprintf("Container %s of %s used %s, more than its new requests.memory of %s, so it is evicted early under memory pressure.",
-				c.Name, workloadName(l.Ref), &used, request))
-		}
-	}
-	return out
 }
 
 // interruptions warns of the NodePools and workloads that the files allow on spot nodes. It is "" without any.

@@ -11,7 +11,6 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
-	"github.com/noderes/kubectl-noderes/pkg/disruption/budget"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 )
@@ -20,22 +19,9 @@ import (
 func (s *search) warnings(after *outcome) (out []string) {
 	for i := range s.Files.NodePools {
 		pool := &s.Files.NodePools[i]
-		out = slices.Concat(out, invalidBudgets(pool), s.launchBlockers(pool, after), s.untoleratedTaints(pool, after))
+		out = slices.Concat(out, s.launchBlockers(pool, after), s.untoleratedTaints(pool, after))
 	}
 	return append(out, s.notScheduled(after)...)
-}
-
-// invalidBudgets are those that the API server accepts and Karpenter cannot evaluate.
-func invalidBudgets(pool *karpenter.NodePool) (out []string) {
-	for i, b := range budget.NewPool(pool.Disruption()).Budgets {
-		switch {
-		case b.ScheduleError() != nil:
-			out = append(out, fmt.Sprintf("The schedule of budgets[%d] of NodePool %s is invalid, which blocks all disruption.", i, pool.Name))
-		case b.NodesError() != nil:
-			out = append(out, fmt.Sprintf("The nodes value of budgets[%d] of NodePool %s is invalid, which blocks all disruption while it is active.", i, pool.Name))
-		}
-	}
-	return out
 }
 
 // launchBlockers warn if a NodePool would launch no node at all: its requirements exclude every instance type, or it is above a new or

@@ -352,7 +352,6 @@ func TestFiles(t *testing.T) {
 			"3 nodes; warning; [spec.requirements[node.kubernetes.io/instance-type]] drifts 3, 1 at once in 3, 3 remain; cautions 1"},
 		{"a limit that holds the nodes", limited("12"), "3 nodes; "},
 		{"a limit below them", limited("11"), "3 nodes; warning; cautions 1"},
-		{"an invalid schedule", pool(`"budgets":[{"nodes":"1","schedule":"0 25 * * *","duration":"1h"}]`, ""), "3 nodes; warning; cautions 1"},
 		{"a taint that the pods do not tolerate", pool(open, `,"taints":[{"key":"k","effect":"NoSchedule"}]`),
 			"3 nodes; warning; [spec.taints] drifts 3, 1 at once in 3, 3 remain; cautions 1"},
 		{"pods that are not simulated", claiming, "0 nodes; warning; cautions 1"},

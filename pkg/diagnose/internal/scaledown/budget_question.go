@@ -12,10 +12,24 @@ type BudgetQuestion struct {
 	Wish *week.Wish
 	// Files are the arguments of -f, for the commands that ask again.
 	Files []string
+	// Sources say how the NodePools of the files were read, by name.
+	Sources map[string]PoolSource
+	// ExpectsDrift judges a budget for Drifted although no node has drifted yet, as the check of a change must.
+	ExpectsDrift bool
 	// SingleFixes keeps each fix to the edit of its own finding.
 	SingleFixes bool
 	// LoadZone resolves a time zone that a budget names. Without it, such a budget is not converted to UTC.
 	LoadZone func(name string) (*time.Location, error)
+}
+
+// PoolSource is what the NodePool of a file does not show itself.
+type PoolSource struct {
+	// ValuesKey is the path of its block in Helm values, to which a template may add budgets.
+	ValuesKey string
+	// Overlay is the kustomization that it was built from.
+	Overlay string
+	// Invalid says why the API server would reject it, for a field outside the budgets.
+	Invalid string
 }
 
 // BudgetQuestionOf returns the question that the cluster was read for.

@@ -39,6 +39,13 @@ func budgetDefaultReplaced(p *Pool) []check.Finding {
 		f.Summary = fmt.Sprintf("NodePool %s has no limit for %s: custom disruption budgets replace the default of 10%%.", p.Object.Name, joinReasons(open))
 		f.Headline = "no disruption budget limits " + joinReasons(open)
 	}
+	if p.inValues() {
+		f.Cap(report.Possible)
+		f.Severity, f.Summary = report.Info, f.Summary+" That holds only if the chart adds no budget to these values."
+		f.Title, f.Headline = "Not checked", "unless the chart adds a budget, "+f.Headline
+		f.Remedies = []check.Remedy{{Summary: "Check the rendered NodePool: " + renderChart}}
+		return []check.Finding{f}
+	}
 	own, fixable := addLimits(w, open, true)
 	if onlyEmpty(open) {
 		f.Severity = report.Info // no pod moves
@@ -84,7 +91,7 @@ func hasGap(w week.Week, reason karpenter.Reason) bool {
 
 func (p *Pool) limitTheRest(w week.Week) (weekEdit, bool) {
 	open := p.unlimited(w)
-	if len(open) == 0 || onlyEmpty(open) {
+	if len(open) == 0 || onlyEmpty(open) || p.inValues() {
 		return weekEdit{}, false
 	}
 	return addLimits(w, open, true)

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/budget"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
@@ -45,7 +46,7 @@ func (p *Pool) moot(group []ReasonState) bool {
 		switch {
 		case s.Reason == karpenter.Underutilized && p.OnlyEmpty():
 		case s.Reason == karpenter.Drifted:
-			if slices.ContainsFunc(p.Members, func(n *disruption.Node) bool {
+			if scaledown.BudgetQuestionOf(p.Cluster.Cluster).ExpectsDrift || slices.ContainsFunc(p.Members, func(n *disruption.Node) bool {
 				return n.NodeClaim != nil && n.NodeClaim.IsTrue(karpenter.ConditionDrifted)
 			}) {
 				return false

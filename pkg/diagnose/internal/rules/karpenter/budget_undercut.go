@@ -106,7 +106,8 @@ func (p *Pool) neverDecides(i int) (f check.Finding, found bool) {
 	if bySize {
 		u = undercutOf(w, i, func(a, b week.Value) bool { return a.Of(p.total()) < b.Of(p.total()) })
 	}
-	if len(u.by) == 0 || (e.Schedule == nil && (e.Reasons == nil || len(u.frozen) > 0)) {
+	inFile := p.Stated(p.Object.Name)
+	if len(u.by) == 0 || (e.Schedule == nil && ((e.Reasons == nil && !inFile) || len(u.frozen) > 0)) {
 		return f, false
 	}
 	f = p.undercutFinding(i, u)
@@ -115,8 +116,13 @@ func (p *Pool) neverDecides(i int) (f check.Finding, found bool) {
 		f.Severity, f.Summary, fix = report.Info, f.Summary+" This holds for the current "+p.nodeCount()+".", p.remedy
 	}
 	switch {
+	case e.Schedule == nil && e.Reasons == nil:
+		f.ShortFix, f.Remedies = "remove one budget", []check.Remedy{{Summary: fmt.Sprintf("Remove budgets[%d], or give the lower budget a schedule or reasons.", i)}}
 	case e.Schedule == nil:
-		f.Severity, f.ShortFix, f.Remedies = report.Info, "list the other reasons", []check.Remedy{p.remedy(lifted(w, i, u))}
+		f.ShortFix, f.Remedies = "list the other reasons", []check.Remedy{p.remedy(lifted(w, i, u))}
+		if !inFile {
+			f.Severity = report.Info // in a cluster it is no fault, because the stricter budget holds
+		}
 	case e.IsWindow():
 		r := fix(lifted(w, i, u))
 		if len(r.Steps.Edits()) == 0 && len(r.Cautions) == 0 { // an exception or --block covers the whole window

@@ -3,6 +3,7 @@ package karpenter
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -19,8 +20,11 @@ func (p *Pool) weekFacts() *report.BudgetWeek {
 		return nil
 	}
 	out := &report.BudgetWeek{Zone: p.ClockZone().String(), Reasons: scaledown.ReasonNames(w.Reasons), Notes: p.weekNotes()}
-	if len(week.OffsetsOf(p.ClockZone(), p.At)) > 1 {
-		out.Zone += ", now UTC" + p.At.In(p.ClockZone()).Format("-07:00")
+	switch offset := p.At.In(p.ClockZone()).Format("-07:00"); {
+	case len(week.OffsetsOf(p.ClockZone(), p.At)) > 1:
+		out.Zone += ", now UTC" + offset
+	case !strings.HasPrefix(out.Zone, "UTC"):
+		out.Offset = offset
 	}
 	for _, row := range w.Rows(scaledown.UTCOffset(p.Cluster.Cluster)) {
 		out.Rows = append(out.Rows, report.WeekRow{When: row.When, Allowed: row.Allowed, DecidedBy: row.SetBy})
@@ -45,7 +49,13 @@ func (p *Pool) nextDates(e *week.Entry) (dates []string) {
 
 // weekNotes correct the beliefs that a pool's settings can suggest.
 func (p *Pool) weekNotes() (notes []string) {
-	notes = p.utcNote()
+	notes = slices.Concat(p.sourceNotes(), week.ZoneDoubts(p.ClockZone(), p.At))
+	if wish := scaledown.BudgetQuestionOf(p.Cluster.Cluster).Wish; wish != nil {
+		notes = append(notes, wish.Doubts...)
+	}
+	if notes = append(notes, p.utcNote()...); p.OnlyEmpty() {
+		notes = append(notes, "consolidationPolicy is WhenEmpty, so no node is disrupted for Underutilized, whatever the budgets allow.")
+	}
 	if i := slices.IndexFunc(p.Week().Entries, readsAsRate); i >= 0 {
 		notes = append(notes, fmt.Sprintf("A budget is not a rate: while budgets[%d] is active, the next node is disrupted as soon as one is done.", i))
 	}

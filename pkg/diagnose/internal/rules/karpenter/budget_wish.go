@@ -45,6 +45,9 @@ func budgetWish(p *Pool) []check.Finding {
 	if len(reasons) == 0 {
 		headline = fmt.Sprintf("the budgets block %s, which must be allowed", p.timesText(opened))
 	}
+	if len(reasons) == 0 && opened.IsEmpty() {
+		headline = "the budgets allow disruption on dates that must be blocked"
+	}
 	f := check.NewFinding(report.BudgetWishUnmet, report.Proven, p.Subject(), fmt.Sprintf("In NodePool %s, %s.", p.Object.Name, headline), proof)
 	// The API server would reject a list with unknown fields, and a time zone moves the window that the wish builds on.
 	if known, found := p.removeUnknownFields(w); found {
@@ -72,7 +75,13 @@ func (p *Pool) wishEdit(w week.Week) (edit weekEdit, unmet bool) {
 	}
 	edit.week = wish.Apply(w, week.OffsetsOf(p.ClockZone(), p.At))
 	edit.summary = p.wishText(wish, edit.week, "Block", "Allow") + "."
-	return edit, len(week.Changes(w, edit.week, 0)) > 0
+	unmet = len(week.Changes(w, edit.week, 0)) > 0
+	for _, dates := range wish.Dates {
+		var added bool
+		edit.week, added = edit.week.Freeze(dates, p.ClockZone(), p.At, wish.Reasons)
+		unmet = unmet || added
+	}
+	return edit, unmet
 }
 
 // allowedTimes are the times in UTC that --allow-only asks for.
@@ -102,6 +111,21 @@ func (p *Pool) openOverlap(wish *week.Wish, before, after week.Week) []check.Rem
 
 // wishText says what a week that meets the wish does.
 func (p *Pool) wishText(wish *week.Wish, w week.Week, block, allow string) string {
+	if len(wish.Dates) == 0 {
+		return p.weeklyText(wish, w, block, allow)
+	}
+	var ranges []string
+	for _, dates := range wish.Dates {
+		ranges = append(ranges, dates.String())
+	}
+	dates := fmt.Sprintf("%s %s of every year (%s, whole days)", joinReasons(wish.Reasons), check.Join(ranges), p.ZoneName())
+	if wish.Allowed() == week.Always {
+		return block + " " + dates
+	}
+	return p.weeklyText(wish, w, block, allow) + ", and block " + dates
+}
+
+func (p *Pool) weeklyText(wish *week.Wish, w week.Week, block, allow string) string {
 	if len(p.overlapped(wish, w)) > 0 {
 		return allow + " " + p.openText(w, wish.Reasons)
 	}
@@ -130,7 +154,7 @@ func (p *Pool) openText(w week.Week, reasons []karpenter.Reason) string {
 
 // wishFigures say where a week that meets the wish blocks more than was asked for.
 func (p *Pool) wishFigures(wish *week.Wish, w week.Week, offsets week.Offsets) (figures []report.Figure) {
-	if len(offsets) > 1 {
+	if len(offsets) > 1 && wish.Allowed() != week.Always {
 		hours := "block the hours of both seasons"
 		if len(wish.AllowOnly) > 0 {
 			hours = "allow only the hours common to both seasons"

@@ -3,6 +3,7 @@ package karpenter
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
@@ -41,6 +42,10 @@ func budgetWithoutReasons(p *Pool) []check.Finding {
 		summary := fmt.Sprintf("If only drift must wait for %s, set reasons: [Drifted].", p.timesText(open))
 		f.Remedies = append(f.Remedies, p.instead(weekEdit{narrowed(w, windows, []karpenter.Reason{karpenter.Drifted}), summary}))
 	}
+	if f.Severity != report.Info && p.WithoutPods { // only the question about budgets fails on it
+		all := strings.Join(scaledown.ReasonNames(week.Sorted(w.Reasons)), ", ")
+		f.Remedies = append(f.Remedies, check.Instead("If the freeze is meant for empty nodes too, confirm that with reasons: ["+all+"]."))
+	}
 	return []check.Finding{f}
 }
 
@@ -72,8 +77,12 @@ func (p *Pool) exemptEmpty(w week.Week) (weekEdit, bool) {
 		return weekEdit{}, false
 	}
 	others := slices.DeleteFunc(week.Sorted(w.Reasons), func(r karpenter.Reason) bool { return r == karpenter.Empty })
+	rest := "Underutilized and Drifted"
+	if p.OnlyEmpty() {
+		rest = "Drifted, and WhenEmpty consolidates nothing else"
+	}
 	return weekEdit{narrowed(w, windows, others),
-		"Exempt empty nodes from the disruption budget, so that they can be removed at any time. It still applies to Underutilized and Drifted."}, true
+		"Exempt empty nodes from the disruption budget, so that they can be removed at any time. It still applies to " + rest + "."}, true
 }
 
 func (p *Pool) exemptEmptyIfCostly(w week.Week) (weekEdit, bool) {

@@ -82,7 +82,7 @@ func (c *Cluster) Budgets(name string) (answer scaledown.PoolFindings, ok bool) 
 	NoteNodes(c.Cluster)
 	facts := p.BudgetFacts()
 	facts.Week = p.weekFacts()
-	answer.Findings = c.capConfidence(append(check.Apply(budgetRules, p), p.expiryOfPool()...))
+	answer.Findings = c.capConfidence(p.withVerdict(append(check.Apply(budgetRules, p), p.expiryOfPool()...)))
 	answer.PoolResult = scaledown.PoolResult{UID: string(pool.UID), Budgets: []report.NodePoolBudgets{facts},
 		Timeline: p.Timeline(c.Ahead), Calendar: p.Calendar(c.Ahead), Now: p.Now(), Recent: p.disruptionsFigure(p.recent())}
 	return answer, true

@@ -1,0 +1,41 @@
+package collect
+
+import (
+	"context"
+	"net/url"
+	"slices"
+
+	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/internal/nodeclass"
+)
+
+var ec2NodeClasses, aksNodeClasses = nodeclass.EC2.Resource, nodeclass.AKS.Resource
+
+// nodeClasses reads the kinds of NodeClass that NodeClaims use, if they are wanted or if a node has drifted from its class's image.
+func (c *collector) nodeClasses(ctx context.Context, wanted bool) {
+	claims := c.keptClaims()
+	for _, p := range nodeclass.Providers {
+		if slices.ContainsFunc(claims, func(claim karpenter.NodeClaim) bool {
+			drifted := claim.Condition(karpenter.ConditionDrifted)
+			imageDrift := p == nodeclass.EC2 && drifted != nil && drifted.Reason == "AMIDrift"
+			return imageDrift || (wanted && claim.Spec.NodeClassRef.Kind == p.Kind)
+		}) {
+			_ = c.whole(ctx, p.Resource, "/apis/"+p.Group+"/"+p.Version+"/"+p.Plural, "")
+		}
+	}
+}
+
+// comparedPaths are the lists that Request.Compared can add, by kind.
+var comparedPaths = map[string]struct{ resource, path string }{
+	"Job":                   {"jobs", "/apis/batch/v1/jobs"},
+	"CronJob":               {"cronjobs", "/apis/batch/v1/cronjobs"},
+	"ResourceQuota":         {"resourcequotas", "/api/v1/resourcequotas"},
+	"VerticalPodAutoscaler": {vpas, "/apis/autoscaling.k8s.io/v1/verticalpodautoscalers"},
+}
+
+// compared reads the objects of a kind with their pod templates.
+func (c *collector) compared(ctx context.Context, kind string) {
+	if list, known := comparedPaths[kind]; known {
+		c.settle(list.resource, c.list(ctx, list.resource, list.path, url.Values{}, ofNode))
+	}
+}

@@ -1,0 +1,210 @@
+package plan
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/labels"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/disruption"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
+)
+
+// Change is the cluster before and after the files, in the forms that rules can be asked about.
+type Change struct {
+	files         *Files
+	facts         *scaledown.Cluster
+	before, after world
+}
+
+// Observed returns a copy of the files, and the Change that [Make] fills in when it applies them.
+func Observed(files *Files) (*Files, *Change) {
+	observed := *files
+	observed.change = &Change{}
+	return &observed, observed.change
+}
+
+// Clusters are the whole cluster, before any autoscaler has reacted.
+func (c *Change) Clusters() (before, after *scaledown.Cluster) {
+	return c.facts, c.facts.With(c.after.Overlay)
+}
+
+// Template is a pod of a workload before and after. Before is nil for a new workload.
+type Template struct {
+	Of            report.Subject
+	Before, After *corev1.Pod
+}
+
+// Templates are those of the files.
+func (c *Change) Templates() (out []Template) {
+	running, stored := c.before.samples(), facts.ReadWorkloads(c.facts.Snap)
+	specs := map[string]*corev1.PodSpec{}
+	for _, w := range stored {
+		specs[w.String()] = w.Spec
+	}
+	add := func(l Workload, was *corev1.PodSpec) {
+		t := Template{Of: report.Subject{Kind: l.Kind.Kind, Namespace: l.Namespace, Name: l.Name}, After: l.pod(0, nil)}
+		if was != nil {
+			l.Template.Spec = *was
+			t.Before = l.pod(0, nil)
+		}
+		out = append(out, t)
+	}
+	for _, l := range c.files.Workloads {
+		was := specs[workloadName(l.Ref)]
+		if pod := running[workloadName(l.Ref)]; was == nil && pod != nil {
+			was = &pod.Spec
+		}
+		add(l, was)
+	}
+	for _, o := range c.files.Others {
+		if template, _ := templateOf(o.JSON); template != nil {
+			var was *corev1.PodSpec
+			object, _ := c.facts.Snap.ObjectJSON(o.Object)
+			if old, _ := templateOf(object); old != nil {
+				was = &old.Spec
+			}
+			add(Workload{Ref: workload.Ref{Kind: workload.Kind{Kind: o.Kind}, Namespace: o.Namespace, Name: o.Name}, Template: *template}, was)
+		}
+	}
+	return out
+}
+
+// Probe is a cluster in which some nodes run one pod of a workload and nothing else. What the rules find on such a node after the
+// change and not before is due to that workload, wherever the scheduler puts it, and no other pod's blocker hides it.
+type Probe struct {
+	Before, After *scaledown.Cluster
+	// Workloads are by node.
+	Workloads map[string]report.Subject
+}
+
+// Probes yields probes for all workloads whose protection may have changed.
+func (c *Change) Probes(yield func(Probe) bool) {
+	type pair struct{ before, after *corev1.Pod }
+	var rounds []map[string]pair
+	used := map[string]int{}
+	before, after, hosts := c.before.samples(), c.after.samples(), c.before.autoscaled()
+	for _, l := range c.files.Workloads {
+		if pod := after[workloadName(l.Ref)]; pod != nil {
+			withVolumes := *pod // the simulation keeps those of the old pod
+			withVolumes.Spec.Volumes, after[workloadName(l.Ref)] = l.Template.Spec.Volumes, &withVolumes
+		}
+	}
+	for _, owner := range slices.Sorted(maps.Keys(after)) {
+		p := pair{before[owner], after[owner]}
+		if p.before != nil && c.before.protection(p.before) == c.after.protection(p.after) {
+			continue
+		}
+		if host := hostFor(p.after, hosts, used); host != "" {
+			if used[host] == len(rounds) {
+				rounds = append(rounds, map[string]pair{})
+			}
+			rounds[used[host]][host] = p
+			used[host]++
+		}
+	}
+	for _, round := range rounds {
+		probe, olds, news := Probe{Workloads: map[string]report.Subject{}}, map[string]*corev1.Pod{}, map[string]*corev1.Pod{}
+		for host, p := range round {
+			olds[host], news[host], probe.Workloads[host] = p.before, p.after, subjectOf(p.after)
+		}
+		probe.Before, probe.After = c.facts.With(c.before.alone(olds)), c.facts.With(c.after.alone(news))
+		if !yield(probe) {
+			return
+		}
+	}
+}
+
+func subjectOf(pod *corev1.Pod) report.Subject {
+	if ref, owned := workload.Of(&pod.ObjectMeta); owned {
+		return report.Subject{Kind: ref.Kind.Kind, Namespace: ref.Namespace, Name: ref.Name}
+	}
+	return report.Subject{Kind: "Pod", Namespace: pod.Namespace, Name: pod.Name}
+}
+
+// samples are one pod of each workload, if possible on a node that an autoscaler may remove.
+func (w *world) samples() map[string]*corev1.Pod {
+	out, hosts := map[string]*corev1.Pod{}, w.autoscaled()
+	for pod := range w.Pods {
+		owner := ownerOf(pod)
+		if known := out[owner]; known == nil || (hosts[known.Spec.NodeName] == nil && hosts[pod.Spec.NodeName] != nil) {
+			out[owner] = pod
+		}
+	}
+	return out
+}
+
+// autoscaled are the nodes of NodePools and node groups that are in service, by name.
+func (w *world) autoscaled() map[string]*disruption.Node {
+	inGroup := map[string]bool{}
+	for _, g := range w.Known.Groups {
+		for _, name := range g.Nodes {
+			inGroup[name] = true
+		}
+	}
+	out := map[string]*disruption.Node{}
+	for _, n := range w.Cluster.Nodes {
+		if n.Node != nil && !n.MarkedForDeletion() && (n.Managed() || inGroup[n.Name()]) {
+			out[n.Name()] = n
+		}
+	}
+	return out
+}
+
+// protection is all of a pod that the rules of blockers read.
+func (w *world) protection(pod *corev1.Pod) string {
+	var parts []string
+	for _, pdb := range w.Cluster.PDBs.Matching(pod) {
+		parts = append(parts, fmt.Sprint("PDB ", pdb.Name, pdb.Status.DisruptionsAllowed > 0, pdb.Status.DesiredHealthy < pdb.Status.ExpectedPods))
+	}
+	for _, v := range pod.Spec.Volumes {
+		if v.EmptyDir != nil || v.HostPath != nil {
+			parts = append(parts, "volume "+v.Name)
+		}
+	}
+	slices.Sort(parts)
+	return fmt.Sprint(parts, autoscalerAnnotations(pod.Annotations))
+}
+
+// hostFor is the pod's node, or for a new pod the least used one that its node selector allows. It is "" if that is not autoscaled.
+func hostFor(pod *corev1.Pod, hosts map[string]*disruption.Node, used map[string]int) (host string) {
+	if pod.Spec.NodeName != "" {
+		if hosts[pod.Spec.NodeName] == nil {
+			return ""
+		}
+		return pod.Spec.NodeName
+	}
+	selector, selected := labels.SelectorFromSet(pod.Spec.NodeSelector), false
+	for _, name := range slices.Sorted(maps.Keys(hosts)) {
+		// A pod that no node suits gets a new one, for which any stands.
+		matches := selector.Matches(labels.Set(hosts[name].Labels()))
+		if host == "" || (matches && !selected) || (matches == selected && used[name] < used[host]) {
+			host, selected = name, matches
+		}
+	}
+	return host
+}
+
+// alone gives each named node only its pod, or none for nil.
+func (w world) alone(pods map[string]*corev1.Pod) scaledown.Overlay {
+	w.Known.Pending = nil
+	w.MapNodes(func(n *disruption.Node) *disruption.Node {
+		pod, isHost := pods[n.Name()]
+		if !isHost {
+			return n
+		}
+		host := *n
+		if host.Pods = nil; pod != nil {
+			placed := *pod
+			placed.Spec.NodeName, placed.Status.Phase = n.Name(), corev1.PodRunning
+			host.Pods = []*corev1.Pod{&placed}
+		}
+		return &host
+	})
+	return w.Overlay
+}

@@ -1,0 +1,186 @@
+package plan
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/disruption"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/internal/allowlist"
+	"github.com/noderes/kubectl-noderes/pkg/internal/nodeclass"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// drifting collects the nodes of one NodePool that drift, and the fields that cause it.
+type drifting struct {
+	nodes               []*disruption.Node
+	fields, classFields []string
+}
+
+func (d *drifting) add(n *disruption.Node, fields, classFields []string) {
+	d.nodes, d.fields, d.classFields = append(d.nodes, n), union(d.fields, fields), union(d.classFields, classFields)
+}
+
+func union(a, b []string) []string {
+	all := append(append([]string{}, a...), b...)
+	slices.Sort(all)
+	return slices.Compact(all)
+}
+
+// drift marks the nodes that the new NodePools and NodeClasses drift. old are the NodePools of the cluster.
+func (w *world) drift(old map[string]*karpenter.NodePool, classes map[karpenter.NodeClassRef]nodeclass.Difference, applied *report.PlanApplied) {
+	members := map[string][]*disruption.Node{}
+	for _, n := range w.Cluster.Nodes {
+		if name, _ := n.NodePool(); n.Managed() && !n.MarkedForDeletion() && old[name] != nil {
+			members[name] = append(members[name], n)
+		}
+	}
+	marked := map[*disruption.Node]bool{}
+	for _, name := range slices.Sorted(maps.Keys(members)) {
+		pool := w.Cluster.Pools[name]
+		certain, possible := driftOf(old[name], pool, classes[classOf(pool)], members[name])
+		if len(certain.nodes) > 0 {
+			applied.Drift = append(applied.Drift, w.describeDrift(pool, certain, len(members[name])))
+		}
+		if len(possible.nodes) > 0 {
+			applied.MayDrift = append(applied.MayDrift, w.describeDrift(pool, possible, len(members[name])))
+		}
+		for _, n := range certain.nodes {
+			marked[n] = true
+		}
+	}
+	condition := metav1.Condition{Type: karpenter.ConditionDrifted, Status: metav1.ConditionTrue, LastTransitionTime: metav1.NewTime(w.Known.Now)}
+	w.MapNodes(func(n *disruption.Node) *disruption.Node {
+		if !marked[n] {
+			return n
+		}
+		drifted, claim := *n, *n.NodeClaim
+		claim.Status.Conditions = slices.Concat([]metav1.Condition{condition}, claim.Status.Conditions)
+		drifted.NodeClaim = &claim
+		return &drifted
+	})
+}
+
+// classOf has no group, which the kind implies.
+func classOf(pool *karpenter.NodePool) karpenter.NodeClassRef {
+	ref := pool.Spec.Template.Spec.NodeClassRef
+	return karpenter.NodeClassRef{Kind: ref.Kind, Name: ref.Name}
+}
+
+// driftOf leaves out the nodes that have drifted already.
+func driftOf(old, pool *karpenter.NodePool, class nodeclass.Difference, nodes []*disruption.Node) (certain, possible drifting) {
+	hashed := hashedChanges(&old.Spec.Template, &pool.Spec.Template)
+	for _, n := range nodes {
+		causes := slices.Clone(hashed)
+		before := disruption.Unsatisfied(n.Labels(), old.Spec.Template.Spec.Requirements)
+		for _, label := range disruption.Unsatisfied(n.Labels(), pool.Spec.Template.Spec.Requirements) {
+			if !slices.Contains(before, label) {
+				causes = append(causes, "spec.requirements["+label+"]")
+			}
+		}
+		effect, classFields := class.On(nodeclass.Node{ImageID: n.NodeClaim.Status.ImageID, Reserved: n.Labels()[karpenter.CapacityTypeLabel] == "reserved"})
+		switch {
+		case n.NodeClaim.IsTrue(karpenter.ConditionDrifted):
+		case effect == nodeclass.Drifts:
+			certain.add(n, causes, classFields)
+		case len(causes) > 0:
+			certain.add(n, causes, nil)
+		case effect == nodeclass.MayDrift:
+			possible.add(n, nil, classFields)
+		}
+	}
+	return certain, possible
+}
+
+// describeDrift adds the pace that the budgets allow a pool of total nodes, and what moves or holds the drift up.
+func (w *world) describeDrift(pool *karpenter.NodePool, d drifting, total int) report.PlanDrift {
+	out := report.PlanDrift{NodePool: pool.Name, Fields: d.fields, NodeClassFields: d.classFields}
+	if ref := classOf(pool); len(d.classFields) > 0 {
+		out.NodeClass = ref.Kind + " " + ref.Name
+	}
+	moves, holds := map[string]bool{}, map[string]bool{}
+	for _, n := range d.nodes {
+		out.Nodes = append(out.Nodes, n.Name())
+		blockers := w.driftBlockers(n)
+		for _, blocker := range blockers {
+			holds[blocker] = true
+		}
+		if len(blockers) > 0 {
+			out.Held++
+			continue
+		}
+		for _, pod := range n.Pods {
+			if disruption.IsReschedulable(pod) {
+				moves[ownerOf(pod)] = true
+			}
+		}
+	}
+	out.Moves, out.HeldBy = slices.Sorted(maps.Keys(moves)), slices.Sorted(maps.Keys(holds))
+	if at, allowed := scaledown.Opens(pool, karpenter.Drifted, total, w.Known.Now); allowed > 0 {
+		out.Starts, out.AtOnce = metav1.NewTime(at), min(allowed, len(d.nodes))
+		out.Batches = (len(d.nodes) + out.AtOnce - 1) / out.AtOnce
+	}
+	return out
+}
+
+// driftBlockers name the protections that keep Karpenter from replacing a drifted node.
+func (w *world) driftBlockers(n *disruption.Node) (names []string) {
+	for _, b := range w.Cluster.Blockers(n, w.Known.Now) {
+		switch {
+		case b.Forgiven:
+		case b.Check == disruption.CheckNodeDoNotDisrupt:
+			names = append(names, "do-not-disrupt on node "+n.Name())
+		case b.Check == disruption.CheckPodDoNotDisrupt:
+			i := slices.IndexFunc(n.Pods, func(pod *corev1.Pod) bool { return pod.Namespace == b.Pod.Namespace && pod.Name == b.Pod.Name })
+			names = append(names, "do-not-disrupt on "+ownerOf(n.Pods[i]))
+		default:
+			for _, pdb := range b.PDBs {
+				names = append(names, "PDB "+pdb.String())
+			}
+		}
+	}
+	return names
+}
+
+// hashedChanges are the fields that differ of those in the NodePool's hash, which drift every node (pkg/apis/v1/nodepool.go:Hash).
+// The hash tells an empty list or map from an absent one, and ignores order.
+func hashedChanges(a, b *karpenter.NodeClaimTemplate) (fields []string) {
+	same := equality.Semantic.DeepEqual
+	sameTaints := func(a, b []corev1.Taint) bool {
+		return (a == nil) == (b == nil) && same(sortedTaints(a), sortedTaints(b))
+	}
+	sameMap := func(a, b map[string]string) bool { return (a == nil) == (b == nil) && maps.Equal(a, b) }
+	for field, equal := range map[string]bool{
+		"metadata.labels":             sameMap(a.Metadata.Labels, b.Metadata.Labels),
+		"metadata.annotations":        sameMap(asCollected(a.Metadata.Annotations), asCollected(b.Metadata.Annotations)),
+		"spec.taints":                 sameTaints(a.Spec.Taints, b.Spec.Taints),
+		"spec.startupTaints":          sameTaints(a.Spec.StartupTaints, b.Spec.StartupTaints),
+		"spec.nodeClassRef":           a.Spec.NodeClassRef == b.Spec.NodeClassRef,
+		"spec.expireAfter":            a.Spec.ExpireAfter.Set == b.Spec.ExpireAfter.Set && a.Spec.ExpireAfter.Duration == b.Spec.ExpireAfter.Duration,
+		"spec.terminationGracePeriod": same(a.Spec.TerminationGracePeriod, b.Spec.TerminationGracePeriod),
+	} {
+		if !equal {
+			fields = append(fields, field)
+		}
+	}
+	slices.Sort(fields)
+	return fields
+}
+
+func sortedTaints(taints []corev1.Taint) []corev1.Taint {
+	return slices.SortedFunc(slices.Values(taints), func(a, b corev1.Taint) int { return cmp.Compare(a.ToString(), b.ToString()) })
+}
+
+func asCollected(annotations map[string]string) map[string]string {
+	out := maps.Clone(annotations)
+	for key, value := range out {
+		out[key] = allowlist.HashedAnnotation(key, value)
+	}
+	return out
+}

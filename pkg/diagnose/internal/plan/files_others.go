@@ -1,0 +1,160 @@
+package plan
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
+	"k8s.io/apimachinery/pkg/api/resource"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/internal/nodeclass"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+)
+
+// Object is a manifest of a kind that is compared with the cluster's object, but not simulated.
+type Object struct {
+	change.Object
+	JSON []byte
+}
+
+// compareClasses compares each NodeClass of the files that keeps nodes with the cluster's. old are the NodePools of the cluster.
+func compareClasses(s *snapshot.Snapshot, w *world, old map[string]*karpenter.NodePool, classes []Object, applied *report.PlanApplied) map[karpenter.NodeClassRef]nodeclass.Difference {
+	used := map[karpenter.NodeClassRef]bool{}
+	for _, n := range w.Cluster.Nodes {
+		if name, _ := n.NodePool(); n.Managed() && old[name] != nil && classOf(old[name]) == classOf(w.Cluster.Pools[name]) {
+			used[classOf(w.Cluster.Pools[name])] = true
+		}
+	}
+	differences := map[karpenter.NodeClassRef]nodeclass.Difference{}
+	for _, class := range classes {
+		ref := karpenter.NodeClassRef{Kind: class.Kind, Name: class.Name}
+		if !used[ref] {
+			continue
+		}
+		var why string
+		if differences[ref], why = compareClass(s, class); why != "" {
+			applied.Unchecked = append(applied.Unchecked, report.PlanUnchecked{Object: class.String(), Why: why + ", and a change can replace every node that uses it"})
+		}
+	}
+	return differences
+}
+
+// compareClass says why the difference is not complete, if so.
+func compareClass(s *snapshot.Snapshot, class Object) (d nodeclass.Difference, why string) {
+	provider := nodeclass.Of(class.Kind)
+	if provider == nil {
+		return d, "the drift rules of its provider are not known"
+	}
+	list, err := s.CustomList(provider.Resource)
+	if err != nil {
+		return d, "the cluster's class was not read (list " + provider.Resource + ")"
+	}
+	old, errOld := provider.Find(list, class.Name)
+	next, errNext := provider.Decode(class.JSON)
+	switch err := cmp.Or(errOld, errNext); {
+	case err != nil:
+		return d, check.Clip(err.Error())
+	case old == nil:
+		return d, "the cluster's class was not found"
+	}
+	switch d = nodeclass.Compare(old, next); {
+	case !old.Whole():
+		return d, "the bundle has only a part of the cluster's class"
+	case len(d.Unknown) > 0:
+		return d, "the effect of " + check.Clip(strings.Join(d.Unknown, ", ")) + " is not known"
+	}
+	return d, ""
+}
+
+// uncheckedOthers are the objects that differ from the cluster's in what concerns nodes, or that cannot be compared.
+func uncheckedOthers(s *snapshot.Snapshot, objects []Object) (out []report.PlanUnchecked) {
+	for _, o := range objects {
+		why := "this kind is not simulated, and it is new or was not read"
+		if stored, err := s.ObjectJSON(o.Object); err == nil {
+			if equality.Semantic.DeepEqual(footprint(stored), footprint(o.JSON)) {
+				continue
+			}
+			why = "it has changed, and this kind is not simulated"
+		}
+		out = append(out, report.PlanUnchecked{Object: o.String(), Why: why})
+	}
+	return out
+}
+
+// templated is any object that has a pod template.
+type templated struct {
+	Spec struct {
+		Parallelism *int32
+		Template    *corev1.PodTemplateSpec
+		JobTemplate *templated
+	}
+}
+
+// templateOf is nil for an object without one. parallelism is that of a Job.
+func templateOf(object []byte) (template *corev1.PodTemplateSpec, parallelism int32) {
+	t := &templated{}
+	if json.Unmarshal(object, t) != nil {
+		return nil, 0
+	}
+	if t = cmp.Or(t.Spec.JobTemplate, t); t.Spec.Parallelism != nil {
+		return t.Spec.Template, *t.Spec.Parallelism
+	}
+	return t.Spec.Template, 1
+}
+
+// footprint is what an object means to nodes: the resources and constraints of its pods, or else its whole spec.
+func footprint(object []byte) any {
+	template, parallelism := templateOf(object)
+	if template == nil {
+		var whole struct{ Spec any }
+		_ = json.Unmarshal(object, &whole) // it has been parsed before
+		return withAmounts(whole.Spec)
+	}
+	spec := &template.Spec
+	resources := map[string]corev1.ResourceRequirements{}
+	for _, c := range slices.Concat(spec.InitContainers, spec.Containers) {
+		resources[c.Name] = c.Resources
+	}
+	return []any{parallelism, resources, spec.Resources, spec.NodeSelector, spec.Affinity, spec.Tolerations, spec.TopologySpreadConstraints,
+		spec.PriorityClassName, spec.RuntimeClassName, spec.ResourceClaims, autoscalerAnnotations(template.Annotations)}
+}
+
+// withAmounts gives quantities one spelling.
+func withAmounts(value any) any {
+	switch value := value.(type) {
+	case []any:
+		for i := range value {
+			value[i] = withAmounts(value[i])
+		}
+	case map[string]any:
+		for key := range value {
+			value[key] = withAmounts(value[key])
+		}
+	case string, float64:
+		const longest = 32
+		if text := fmt.Sprint(value); len(text) <= longest && !strings.ContainsAny(text, "eE") { // an exponent can take for ever
+			if q, err := resource.ParseQuantity(text); err == nil {
+				return q
+			}
+		}
+	}
+	return value
+}
+
+func autoscalerAnnotations(all map[string]string) map[string]string {
+	kept := map[string]string{}
+	for key, value := range all {
+		if strings.HasPrefix(key, "karpenter.sh/") || strings.HasPrefix(key, "cluster-autoscaler.kubernetes.io/") {
+			kept[key] = value
+		}
+	}
+	return kept
+}

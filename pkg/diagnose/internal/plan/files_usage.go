@@ -1,0 +1,78 @@
+package plan
+
+import (
+	"fmt"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// nearLimit is the share of a limit from which memory-near-limit would be reported after the change.
+const nearLimit = 0.9
+
+// belowUsage warns of each limit and memory request that the files lower below what a replica uses. A lower memory limit without a
+// measurement is not checked.
+func belowUsage(u *usage, l *Workload, stored *facts.Workload, pods []*corev1.Pod, applied *report.PlanApplied) (out []string) {
+	if len(pods) == 0 || (l.Replicas != nil && *l.Replicas == 0) {
+		return nil
+	}
+	most := (&demand{peaks: u.peaks(pods[0])}).most(u)
+	next, old := l.pod(0, nil), pods[0]
+	if stored != nil && stored.Spec != nil { // a VerticalPodAutoscaler may have given the pods more than their template
+		old = (&Workload{Template: corev1.PodTemplateSpec{Spec: *stored.Spec}}).pod(0, nil)
+	}
+	for _, name := range running(next) {
+		c, was := anyContainer(next, name), anyContainer(old, name)
+		if was == nil {
+			continue
+		}
+		highest := func(r corev1.ResourceName) (highest float64, measured bool) {
+			for _, pod := range pods {
+				used, known := most(pod, name, r)
+				highest, measured = max(highest, used), measured || known
+			}
+			return highest, measured
+		}
+		warn := func(r corev1.ResourceName, used float64, field string, amounts corev1.ResourceList, effect string) {
+			rounded, amount := roundUp(r, used, false), amounts[r]
+			out = append(out, fmt.Sprintf("Container %s of %s used %s, more than its new %s.%s of %s, so %s.", name, workloadName(l.Ref), &rounded, field, r, &amount, effect))
+		}
+		memory, measured := highest(corev1.ResourceMemory)
+		limits, requests := c.Resources.Limits, c.Resources.Requests
+		switch lowered := lowersLimit(was, c, corev1.ResourceMemory); {
+		case lowered && !measured:
+			applied.Unchecked = append(applied.Unchecked, report.PlanUnchecked{Object: workloadName(l.Ref),
+				Why: fmt.Sprintf("container %s gets a lower limits.memory of %s, and its usage was not read (list pods.metrics.k8s.io, or --since)", name, limits.Memory())})
+		case lowered && limits.Memory().AsApproximateFloat64() < memory:
+			warn(corev1.ResourceMemory, memory, "limits", limits, "it is likely to be OOMKilled")
+		case lowered && nearLimit*limits.Memory().AsApproximateFloat64() <= memory:
+			used := roundUp(corev1.ResourceMemory, memory, false)
+			out = append(out, fmt.Sprintf("Container %s of %s used %s, %.0f%% of its new limits.memory of %s, so a small peak would get it OOMKilled.",
+				name, workloadName(l.Ref), &used, 100*memory/limits.Memory().AsApproximateFloat64(), limits.Memory()))
+		case requests.Memory().Cmp(*was.Resources.Requests.Memory()) < 0 && requests.Memory().AsApproximateFloat64() < memory:
+			warn(corev1.ResourceMemory, memory, "requests", requests, "it is evicted early under memory pressure")
+		}
+		if cpu, _ := highest(corev1.ResourceCPU); lowersLimit(was, c, corev1.ResourceCPU) && limits.Cpu().AsApproximateFloat64() < cpu {
+			warn(corev1.ResourceCPU, cpu, "limits", limits, "it will be CPU throttled")
+		}
+	}
+	return out
+}
+
+// anyContainer also finds sidecars. It is nil if the pod has none of the name.
+func anyContainer(pod *corev1.Pod, name string) *corev1.Container {
+	all := slices.Concat(pod.Spec.Containers, pod.Spec.InitContainers)
+	if i := slices.IndexFunc(all, func(c corev1.Container) bool { return c.Name == name }); i >= 0 {
+		return &all[i]
+	}
+	return nil
+}
+
+// lowersLimit is also true for a first limit. A limit of 0 is none.
+func lowersLimit(was, next *corev1.Container, r corev1.ResourceName) bool {
+	old, limit := was.Resources.Limits[r], next.Resources.Limits[r]
+	return !limit.IsZero() && (old.IsZero() || limit.Cmp(old) < 0)
+}

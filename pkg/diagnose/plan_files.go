@@ -1,0 +1,196 @@
+package diagnose
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/plan"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/autoscaler"
+	karpenterrules "github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+)
+
+// This file has what plan -f adds to a simulation: the findings that the rules have after the change and not before.
+
+// PlanObject is an object of [PlanFiles] that is compared with the cluster's, but not simulated.
+type PlanObject = plan.Object
+
+// BudgetSource says how a NodePool of [RemovalOptions] was read from a file.
+type BudgetSource = scaledown.PoolSource
+
+// planFiles is [Plan] for files.
+func planFiles(s *snapshot.Snapshot, p PlanOptions, o Options) (report.Report, error) {
+	var change *plan.Change
+	p.Files, change = plan.Observed(p.Files)
+	r, err := planReport(s, p, o)
+	if err != nil || r.Plan.Applied == nil {
+		return r, err
+	}
+	ofPools, err := newInPools(s, change, p.Files.NodePools, o)
+	if err != nil {
+		return r, err
+	}
+	r.Findings = append(r.Findings, slices.Concat(newInTemplates(s, change, o), newBlockers(change), ofPools)...)
+	var warnings report.Cautions
+	for _, f := range r.Findings {
+		kind := report.CautionSideEffect
+		if r.Plan.Severity = cmp.Or(r.Plan.Severity, report.Info); f.Severity != report.Info {
+			kind, r.Plan.Severity = report.CautionAvailability, report.Warning
+		}
+		warnings = warnings.Warn(kind, fmt.Sprintf("%s (%s)", f.Summary, f.Code))
+	}
+	step := &r.Plan.Steps[0]
+	step.Warnings = warnings.And(step.Warnings)
+	step.Cautions = step.Warnings.Texts()
+	for _, u := range r.Plan.Applied.Unchecked {
+		r.Incomplete = append(r.Incomplete, report.FailedRead{Request: "check " + u.Object, Reason: report.FailureInsufficient, Error: u.Why})
+	}
+	return r, nil
+}
+
+// newInTemplates applies the rules that need only a pod's spec.
+func newInTemplates(s *snapshot.Snapshot, change *plan.Change, o Options) (out []report.Finding) {
+	find := func(pod *corev1.Pod) []report.Finding {
+		if pod == nil {
+			return nil
+		}
+		return slices.DeleteFunc(manifestReport(s, pod, o).Findings, isInfo)
+	}
+	for _, t := range change.Templates() {
+		for _, f := range added(find(t.Before), find(t.After), func(f report.Finding) []string { return []string{f.Subject.Container} }) {
+			t.Of.Container = f.Subject.Container
+			out = append(out, restated(f, t.Of, fmt.Sprintf("%s: %s", objectName(t.Of), f.Summary)))
+		}
+	}
+	return out
+}
+
+// newBlockers applies the rules of nodes. Whether pods fit elsewhere is left to the simulation.
+func newBlockers(change *plan.Change) (out []report.Finding) {
+	for probe := range change.Probes {
+		before, after := blockersIn(probe.Before), blockersIn(probe.After)
+		for _, node := range slices.Sorted(maps.Keys(probe.Workloads)) {
+			of := probe.Workloads[node]
+			for _, f := range added(before(node), after(node), func(f report.Finding) []string { return []string{f.Key} }) {
+				out = append(out, restated(f, of, fmt.Sprintf("The nodes of %s would be blocked from scale-down: %s.", objectName(of), f.Headline)))
+			}
+		}
+	}
+	return out
+}
+
+// blockersIn finds the blockers that come from the pods of a node, and that last.
+func blockersIn(c *scaledown.Cluster) func(node string) []report.Finding {
+	ofKarpenter, ofAutoscaler := karpenterrules.Of(c), autoscaler.Cluster{Cluster: c}
+	return func(node string) []report.Finding {
+		n := c.NodeNamed(node)
+		found := ofKarpenter.Find(n)
+		if inGroup := ofAutoscaler.NodeOf(n); inGroup != nil {
+			found = append(found, inGroup.Find()...)
+		}
+		return check.Output(slices.DeleteFunc(found, func(f check.Finding) bool {
+			return !f.Code.Has(report.BlocksEviction|report.CoversAllPods) || f.Passing
+		}))
+	}
+}
+
+// newInPools applies the rules of settings and of budgets to each NodePool whose disruption block changes.
+func newInPools(s *snapshot.Snapshot, change *plan.Change, pools []karpenter.NodePool, o Options) (out []report.Finding, err error) {
+	before, after := change.Clusters()
+	var olds, news []karpenter.NodePool
+	for _, pool := range pools {
+		old := before.Karpenter.Pools[pool.Name]
+		if old != nil && reflect.DeepEqual(old.Disruption(), pool.Disruption()) {
+			continue
+		}
+		if news = append(news, pool); old != nil {
+			olds = append(olds, *old)
+		}
+	}
+	was, errBefore := poolFindings(s, before, olds, o)
+	now, errAfter := poolFindings(s, after, news, o)
+	for _, pool := range news {
+		for _, f := range added(was[pool.Name], now[pool.Name], reasonsInKey) {
+			out = append(out, restated(f, f.Subject, f.Summary))
+		}
+	}
+	return out, cmp.Or(errBefore, errAfter)
+}
+
+// poolFindings judges budgets as they are written, so that the result does not depend on the hour.
+func poolFindings(s *snapshot.Snapshot, c *scaledown.Cluster, pools []karpenter.NodePool, o Options) (map[string][]report.Finding, error) {
+	if len(pools) == 0 {
+		return nil, nil
+	}
+	o.Shrink.NodePools, o.Shrink.Budgets.ExpectsDrift = pools, true
+	o.Removal = ReadRemoval(s, o)
+	out, settings := map[string][]report.Finding{}, karpenterrules.Of(c)
+	for _, pool := range pools {
+		r, err := Budgets(s, pool.Name, o)
+		if err != nil {
+			return nil, err
+		}
+		ofBudgets := slices.DeleteFunc(r.Findings, func(f report.Finding) bool {
+			ofThisMoment := f.Code.Has(report.PoolWide) && !f.Code.Has(report.Budgeted)
+			return isInfo(f) || ofThisMoment
+		})
+		ofSettings := slices.DeleteFunc(settings.Settings(pool.Name), func(f check.Finding) bool { return !f.Code.Has(report.Blocker) })
+		out[pool.Name] = append(ofBudgets, check.Output(ofSettings)...)
+	}
+	return out, nil
+}
+
+// reasonsInKey are the disruption reasons that a finding is about. A budget's index is no cause: it changes with the list.
+func reasonsInKey(f report.Finding) []string {
+	if strings.HasPrefix(f.Key, "spec.") {
+		return []string{""}
+	}
+	return strings.Split(f.Key, ",")
+}
+
+func isInfo(f report.Finding) bool { return f.Severity == report.Info }
+
+// added are the findings of after that have a cause which before has less often.
+func added(before, after []report.Finding, causes func(report.Finding) []string) (out []report.Finding) {
+	type cause struct {
+		code   report.Code
+		reason report.Reason
+		what   string
+	}
+	known := map[cause]int{}
+	for _, f := range before {
+		for _, what := range causes(f) {
+			known[cause{f.Code, f.Reason, what}]++
+		}
+	}
+	for _, f := range after {
+		isNew := false
+		for _, what := range causes(f) {
+			known[cause{f.Code, f.Reason, what}]--
+			isNew = isNew || known[cause{f.Code, f.Reason, what}] < 0
+		}
+		if isNew {
+			out = append(out, f)
+		}
+	}
+	return out
+}
+
+// restated is a finding about an object of the files. It has no remedies, whose commands would edit the cluster.
+func restated(f report.Finding, about report.Subject, summary string) report.Finding {
+	out := report.NewFinding(f.Code, f.Confidence, about, summary, f.Because...)
+	out.Severity, out.Reason, out.Key = f.Severity, f.Reason, f.Key
+	return out
+}
+
+func objectName(s report.Subject) string { return s.Kind + " " + s.Namespace + "/" + s.Name }

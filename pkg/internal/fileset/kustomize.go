@@ -1,0 +1,133 @@
+package fileset
+
+import (
+	"cmp"
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"sigs.k8s.io/kustomize/api/konfig"
+	"sigs.k8s.io/kustomize/api/krusty"
+	"sigs.k8s.io/kustomize/api/types"
+	"sigs.k8s.io/kustomize/kyaml/filesys"
+
+	"github.com/noderes/kubectl-noderes/pkg/manifest"
+)
+
+func isKustomization(path string) bool {
+	return slices.Contains(konfig.RecognizedKustomizationFileNames(), filepath.Base(path))
+}
+
+// Kustomization returns the kustomization file of a directory.
+func Kustomization(dir string) (string, error) {
+	for _, name := range konfig.RecognizedKustomizationFileNames() {
+		if path := filepath.Join(dir, name); filesys.MakeFsOnDisk().Exists(path) {
+			return path, nil
+		}
+	}
+	return "", fmt.Errorf("%s is not a directory with a kustomization.yaml", dir)
+}
+
+// overlays are the directories that no other one builds on.
+func overlays(dirs []string) []string {
+	used := map[string]bool{}
+	for _, dir := range dirs {
+		var k types.Kustomization
+		path, _ := Kustomization(dir)
+		if data, err := readFile(path); err != nil || k.Unmarshal(data) != nil {
+			continue // its build has the error
+		}
+		used[dir] = used[dir] || k.Kind == types.ComponentKind
+		k.FixKustomization()
+		for _, base := range slices.Concat(k.Resources, k.Components) {
+			used[filepath.Join(dir, base)] = true
+		}
+	}
+	dirs = slices.Compact(slices.Sorted(slices.Values(dirs)))
+	if tops := slices.DeleteFunc(slices.Clone(dirs), func(dir string) bool { return used[dir] }); len(tops) > 0 {
+		return tops
+	}
+	return dirs // a cycle, which the build reports
+}
+
+func (r *reader) build(dir string) error {
+	absolute, err := filepath.Abs(dir) // kustomize would clone a relative path that looks like a repository
+	if err != nil {
+		return err
+	}
+	files := &localFiles{FileSystem: filesys.MakeFsOnDisk()}
+	built, err := krusty.MakeKustomizer(krusty.MakeDefaultOptions()).Run(files, absolute)
+	if files.refused != "" {
+		return fmt.Errorf("%s needs %s, which is not loaded here: %s", dir, files.refused, renderWith("kubectl kustomize "+dir))
+	}
+	if err != nil {
+		return fmt.Errorf("kustomization %s: %w", dir, err)
+	}
+	text, err := built.AsYaml()
+	if err != nil {
+		return fmt.Errorf("kustomization %s: %w", dir, err)
+	}
+	objects, err := manifest.Decode(text, dir)
+	if err != nil {
+		return err
+	}
+	return r.add(objects, Object{Overlay: dir})
+}
+
+// localFiles withholds a kustomization that would use the network or run a program. Kustomize has no option for the former.
+type localFiles struct {
+	filesys.FileSystem
+	refused string
+}
+
+func (l *localFiles) ReadFile(path string) ([]byte, error) {
+	data, err := readFile(path)
+	var k types.Kustomization
+	// A link can give a kustomization any name, so every file that parses as one is checked.
+	if err != nil || k.Unmarshal(data) != nil {
+		return data, err
+	}
+	if needs := external(&k); needs != "" {
+		l.refused = cmp.Or(l.refused, needs)
+		return nil, fmt.Errorf("%s needs %s", path, needs)
+	}
+	return data, nil
+}
+
+// remote matches what kustomize downloads or clones. A generator's file can have a key before it.
+var remote = regexp.MustCompile(`(?i)(?:^|=)(?:git::|https?:|[a-z][a-z0-9+.-]*://|[a-z][a-z0-9-]*@|github\.com[/:])`)
+
+// external names what a kustomization needs besides local files, or is "".
+func external(k *types.Kustomization) string {
+	k.FixKustomization()
+	switch {
+	case len(k.HelmCharts) > 0:
+		return "a Helm chart (--enable-helm)"
+	case len(k.Generators)+len(k.Transformers)+len(k.Validators) > 0:
+		return "a plugin"
+	}
+	paths := slices.Concat(k.Resources, k.Components, k.Crds, k.Configurations, []string{k.OpenAPI["path"]})
+	for _, patch := range slices.Concat(k.Patches, k.PatchesJson6902) { //nolint:staticcheck // kustomize still loads them
+		paths = append(paths, patch.Path)
+	}
+	for _, patch := range k.PatchesStrategicMerge { //nolint:staticcheck // kustomize still loads them
+		if inline := strings.Contains(strings.TrimSpace(string(patch)), "\n") && !remote.MatchString(strings.Fields(string(patch))[0]); !inline {
+			paths = append(paths, string(patch))
+		}
+	}
+	for _, replacement := range k.Replacements {
+		paths = append(paths, replacement.Path)
+	}
+	for _, g := range k.ConfigMapGenerator {
+		paths = slices.Concat(paths, g.FileSources, g.EnvSources)
+	}
+	for _, g := range k.SecretGenerator {
+		paths = slices.Concat(paths, g.FileSources, g.EnvSources)
+	}
+	if slices.ContainsFunc(paths, remote.MatchString) {
+		return "a remote file or base"
+	}
+	return ""
+}

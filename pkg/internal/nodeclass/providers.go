@@ -1,0 +1,88 @@
+// Package nodeclass says which changes of a Karpenter NodeClass drift its nodes.
+package nodeclass
+
+// Provider is the NodeClass of one cloud.
+type Provider struct {
+	Kind, Group, Version, Plural, Resource string
+	// Required is a field that every class has.
+	Required string
+
+	// fields are those of the spec. One without a rule drifts no node.
+	fields map[string]rule
+	// defaults are those of the CRD, by path. One applies if its parent exists, so an empty object comes before its fields.
+	defaults []fieldValue
+	// forms give the values that the provider hashes alike one spelling, by path. Lists are transparent, and * is any key.
+	forms map[string]func(any) any
+}
+
+type fieldValue struct {
+	path  string
+	value any
+}
+
+// rule is the effect on a node of a field that differs.
+type rule func(change, Node) Effect
+
+// hashed fields are in the hash that the provider compares with that of each NodeClaim (NodeClassDrift).
+func hashed(change, Node) Effect { return Drifts }
+
+// Providers are those whose classes are compared.
+var Providers = []*Provider{EC2, AKS}
+
+// EC2 is the class of AWS. Source: aws/karpenter-provider-aws v1.14.1, pkg/apis/v1/ec2nodeclass.go and pkg/cloudprovider/drift.go.
+var EC2 = &Provider{
+	Kind: "EC2NodeClass", Group: "karpenter.k8s.aws", Version: "v1", Plural: "ec2nodeclasses", Resource: "ec2nodeclasses.karpenter.k8s.aws",
+	Required: "subnetSelectorTerms",
+	fields: map[string]rule{
+		"userData": hashed, "tags": hashed, "role": hashed, "instanceProfile": hashed, "kubelet": hashed, "blockDeviceMappings": hashed,
+		"instanceStorePolicy": hashed, "metadataOptions": hashed, "detailedMonitoring": hashed, "associatePublicIPAddress": hashed,
+		"context": hashed, "placementGroupSelector": hashed, "networkInterfaces": hashed, "connectionTracking": hashed, "cpuOptions": hashed,
+		amiFamily: hashed, // the one in effect, which an alias implies
+
+		amiTerms:                           images,         // AMIDrift
+		"securityGroupSelectorTerms":       securityGroups, // SecurityGroupDrift
+		"subnetSelectorTerms":              subnets,        // SubnetDrift
+		"capacityReservationSelectorTerms": reservations,   // CapacityReservationDrift
+
+		"ipPrefixCount": nil,
+	},
+	defaults: []fieldValue{
+		{"metadataOptions", map[string]any{}}, {"metadataOptions.httpEndpoint", "enabled"}, {"metadataOptions.httpProtocolIPv6", "disabled"},
+		{"metadataOptions.httpPutResponseHopLimit", 1.0}, {"metadataOptions.httpTokens", "required"},
+	},
+	forms: map[string]func(any) any{
+		"userData": digest, "tags.*": digest, "*.tags.*": digest, "*.owner": digest, "*.ownerID": digest,
+		"role": absentIfZero, "blockDeviceMappings.rootVolume": absentIfZero,
+		"blockDeviceMappings.ebs.volumeSize": quantity, "kubelet.evictionSoftGracePeriod.*": duration,
+	},
+}
+
+// AKS is the class of Azure. Source: Azure/karpenter-provider-azure v1.14.2, pkg/apis/v1beta1/aksnodeclass.go and
+// pkg/cloudprovider/drift.go.
+var AKS = &Provider{
+	Kind: "AKSNodeClass", Group: "karpenter.azure.com", Version: "v1beta1", Plural: "aksnodeclasses", Resource: "aksnodeclasses.karpenter.azure.com",
+	fields: map[string]rule{
+		"vnetSubnetID": hashed, "osDiskSizeGB": hashed, "imageFamily": hashed, "fipsMode": hashed, "kubelet": hashed, "maxPods": hashed,
+		"security": hashed, "localDNS": hashed, "gpu": hashed, "artifactStreaming": hashed, "linuxOSConfig": hashed,
+
+		"tags": nil,
+	},
+	defaults: []fieldValue{
+		{"osDiskSizeGB", 128.0}, {"imageFamily", "Ubuntu"}, {"gpu.mode", "Driver"},
+		{"kubelet.cpuManagerPolicy", "none"}, {"kubelet.topologyManagerPolicy", "none"}, {"kubelet.cpuCFSQuota", true},
+		{"kubelet.cpuCFSQuotaPeriod", "100ms"}, {"kubelet.containerLogMaxSize", "50Mi"}, {"kubelet.containerLogMaxFiles", 5.0},
+	},
+	forms: map[string]func(any) any{
+		"kubelet.cpuCFSQuotaPeriod": duration, "localDNS.*.cacheDuration": duration, "localDNS.*.serveStaleDuration": duration,
+	},
+}
+
+// Of returns nil for a kind of another provider.
+func Of(kind string) *Provider {
+	for _, p := range Providers {
+		if p.Kind == kind {
+			return p
+		}
+	}
+	return nil
+}

@@ -1,0 +1,152 @@
+package week
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/disruption/budget"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+)
+
+// Dates are whole local days of every year, the last one included.
+type Dates struct{ first, last date }
+
+type date struct {
+	month time.Month
+	day   int
+}
+
+func (d date) String() string { return fmt.Sprintf("%d %.3s", d.day, d.month) }
+
+func (d Dates) String() string {
+	if d.first == d.last {
+		return d.first.String()
+	}
+	return d.first.String() + " through " + d.last.String()
+}
+
+var (
+	// oneDate is "dec 20", "20 dec", or a day that takes the month of the other end.
+	oneDate  = regexp.MustCompile(`^(?:([a-z]+) )?(\d{1,2})(?:st|nd|rd|th)?(?: ([a-z]+))?$`)
+	withYear = regexp.MustCompile(`\b20\d\d-\d\d-\d\d\b|\b(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]* (?:\d+ )?20\d\d\b`)
+)
+
+// parseDates reads "dec 20-jan 5", "24-26 dec" or "dec 25". isDates is false for a text without a month.
+func parseDates(text string) (d Dates, isDates bool, err error) {
+	if withYear.MatchString(text) {
+		return d, true, errors.New("a schedule has no year: write dates such as 'Dec 20 - Jan 5', which repeat every year")
+	}
+	from, to, isRange := strings.Cut(text, "-")
+	if !isRange {
+		to = from
+	}
+	d.first, d.last = parseDate(from), parseDate(to)
+	if d.first.month+d.last.month == 0 {
+		return d, false, nil
+	}
+	oneMonth := d.first.month == 0 || d.last.month == 0
+	if oneMonth {
+		d.first.month = max(d.first.month, d.last.month)
+		d.last.month = d.first.month
+	}
+	const leapYear = 2028
+	for _, end := range []date{d.first, d.last} {
+		if end.day == 0 || end.in(leapYear, time.UTC).Day() != end.day || (oneMonth && d.last.day < d.first.day) {
+			return d, true, errors.New("write a range of dates such as 'Dec 20 - Jan 5', without hours")
+		}
+	}
+	if d.first == leapDay {
+		return d, true, errors.New("a range cannot start on 29 February, which most years lack")
+	}
+	return d, true, nil
+}
+
+var leapDay = date{time.February, 29}
+
+func parseDate(text string) (d date) {
+	m := oneDate.FindStringSubmatch(text)
+	if m == nil {
+		return d
+	}
+	name := m[1] + m[3]
+	for month := time.January; month <= time.December; month++ {
+		if len(name) >= 3 && strings.HasPrefix(strings.ToLower(month.String()), name) {
+			d.month = month
+		}
+	}
+	if name == "" || d.month != 0 {
+		d.day, _ = strconv.Atoi(m[2])
+	}
+	return d
+}
+
+func (d date) in(year int, zone *time.Location) time.Time {
+	return time.Date(year, d.month, d.day, 0, 0, 0, 0, zone)
+}
+
+// span is the range that starts in a year, in UTC.
+func (d Dates) span(year int, zone *time.Location) (from, to time.Time) {
+	from, after := d.first.in(year, zone), date{d.last.month, d.last.day + 1}
+	if d.last == leapDay {
+		after = date{time.March, 1}
+	}
+	if to = after.in(year, zone); !to.After(from) {
+		to = after.in(year+1, zone)
+	}
+	return from.UTC(), to.UTC()
+}
+
+// datedYears cover every position of a leap day, and of a clock change on a Sunday.
+const datedYears = 12
+
+// entry is the shortest yearly budget of 0 that covers the dates in each of the coming years.
+func (d Dates) entry(zone *time.Location, now time.Time, reasons []karpenter.Reason) Entry {
+	var best karpenter.Budget
+	for candidate := range datedYears {
+		start, _ := d.span(now.Year()+candidate, zone)
+		covers, length := date{start.Month(), start.Day()} != leapDay, time.Duration(0)
+		for year := range datedYears {
+			from, to := d.span(now.Year()+year, zone)
+			fires := start.AddDate(year-candidate, 0, 0)
+			covers, length = covers && !fires.After(from), max(length, to.Sub(fires))
+		}
+		if covers && (best.Duration == nil || length < best.Duration.Duration) {
+			schedule := fmt.Sprintf("%d %d %d %d *", start.Minute(), start.Hour(), start.Day(), start.Month())
+			best = karpenter.Budget{Nodes: Zero.String(), Reasons: Sorted(reasons), Schedule: &schedule, Duration: &metav1.Duration{Duration: length}}
+		}
+	}
+	return entryOf(best, Added)
+}
+
+// Freeze adds a budget of 0 for the reasons that the week does not block throughout the dates yet.
+func (w Week) Freeze(d Dates, zone *time.Location, now time.Time, reasons []karpenter.Reason) (after Week, added bool) {
+	var open []karpenter.Reason
+	var zeros budget.Pool
+	for i := range w.Entries {
+		if w.Entries[i].Value == Zero {
+			zeros.Budgets = append(zeros.Budgets, w.Entries[i].Budget)
+		}
+	}
+	for _, reason := range reasons {
+		for year := range 2 { // weekly budgets can cover a few dates in one year
+			from, to := d.span(now.Year()+year, zone)
+			if slices.ContainsFunc(zeros.Timeline(reason, 1, from, to), func(s budget.Segment) bool { return s.Allowed > 0 }) {
+				open = append(open, reason)
+				break
+			}
+		}
+	}
+	if len(open) > 0 {
+		w.Entries = append(slices.Clip(w.Entries), d.entry(zone, now, open))
+		w.layers = slices.Clip(w.layers)
+		w.addLayers(len(w.Entries) - 1)
+	}
+	return w, len(open) > 0
+}
