@@ -137,6 +137,25 @@ func TestAMemoryLimitNeedsATenthOfRoom(t *testing.T) {
 	}
 }
 
+func TestANewWorkloadUnderClusterAutoscaler(t *testing.T) {
+	t.Parallel()
+	const bundle = "../diagnose/testdata/cases/951-ca-at-the-threshold-goes/bundle.tar.gz"
+	const evictable, protected = `cluster-autoscaler.kubernetes.io/safe-to-evict: "true"`, `cluster-autoscaler.kubernetes.io/safe-to-evict: "false"`
+	for _, c := range []struct{ annotations, volumes, want string }{
+		{"", "", ""},
+		{"", "{name: tmp, emptyDir: {}}", "ca-local-storage@cache"},
+		{evictable, "{name: tmp, emptyDir: {}}", ""},
+		{protected, "", "ca-pod-not-safe-to-evict@cache"},
+	} {
+		file := fileWith(t, "apiVersion: apps/v1\nkind: Deployment\nmetadata: {name: cache}\nspec: {template: {metadata: {annotations: {"+c.annotations+
+			"}}, spec: {volumes: ["+c.volumes+"], containers: [{name: a}]}}}")
+		out, _ := run(t, ExitReport, "plan", "-f", file, "--from", bundle, "-o", "json")
+		if got := consequences(t, out); got != c.want {
+			t.Errorf("%s %s: got %q, want %q", c.annotations, c.volumes, got, c.want)
+		}
+	}
+}
+
 func TestTheRulesJudgeANewPoolSetting(t *testing.T) {
 	t.Parallel()
 	for setting, c := range map[string]struct {

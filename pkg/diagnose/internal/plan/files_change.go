@@ -97,7 +97,10 @@ func (c *Change) Probes(yield func(Probe) bool) {
 	}
 	for _, owner := range slices.Sorted(maps.Keys(after)) {
 		p := pair{before[owner], after[owner]}
-		if p.before != nil && c.before.protection(p.before) == c.after.protection(p.after) {
+		if p.before == nil {
+			p.before = unprotected(p.after)
+		}
+		if c.before.protection(p.before) == c.after.protection(p.after) {
 			continue
 		}
 		if host := hostFor(p.after, hosts, used); host != "" {
@@ -118,6 +121,13 @@ func (c *Change) Probes(yield func(Probe) bool) {
 			return
 		}
 	}
+}
+
+// unprotected stands for a new workload before the change. The rules then find on both sides that its controller does not exist yet.
+func unprotected(pod *corev1.Pod) *corev1.Pod {
+	plain := *pod
+	plain.Labels, plain.Annotations, plain.Spec.Volumes = nil, nil, nil
+	return &plain
 }
 
 func subjectOf(pod *corev1.Pod) report.Subject {
@@ -190,7 +200,7 @@ func hostFor(pod *corev1.Pod, hosts map[string]*disruption.Node, used map[string
 	return host
 }
 
-// alone gives each named node only its pod, or none for nil.
+// alone gives each named node only its pod.
 func (w world) alone(pods map[string]*corev1.Pod) scaledown.Overlay {
 	w.Known.Pending = nil
 	w.MapNodes(func(n *disruption.Node) *disruption.Node {
@@ -198,12 +208,9 @@ func (w world) alone(pods map[string]*corev1.Pod) scaledown.Overlay {
 		if !isHost {
 			return n
 		}
-		host := *n
-		if host.Pods = nil; pod != nil {
-			placed := *pod
-			placed.Spec.NodeName, placed.Status.Phase = n.Name(), corev1.PodRunning
-			host.Pods = []*corev1.Pod{&placed}
-		}
+		host, placed := *n, *pod
+		placed.Spec.NodeName, placed.Status.Phase = n.Name(), corev1.PodRunning
+		host.Pods = []*corev1.Pod{&placed}
 		return &host
 	})
 	return w.Overlay
