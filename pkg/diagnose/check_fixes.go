@@ -12,11 +12,12 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/managed"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// settleFixes is the last step for the fixes of every report, after checkPodFixes and checkRemovalFixes: each remedy with
+// settleFixes is the last step for the fixes of every report, after their checks: each remedy with
 // edits gets an outcome, an undo and the permissions that the user lacks, and one that failed loses its steps.
 func settleFixes(s *snapshot.Snapshot, findings []check.Finding) {
 	checkPodFixes(nil, findings) // reports of nodes and whatif have fixes for pods too
@@ -30,7 +31,7 @@ func settleFixes(s *snapshot.Snapshot, findings []check.Finding) {
 				remedies[j] = check.Remedy{Summary: r.Summary, Check: r.Check}
 				continue
 			}
-			before, ofFile := s, r.Check != nil && r.Check.Reason == reasonPoolFromFile
+			before, ofFile := s, r.Check != nil && r.Check.Reason == scaledown.ReasonPoolFromFile
 			if ofFile {
 				before = nil // the cluster's NodePool does not have the file's values
 			}
@@ -47,6 +48,16 @@ func settleFixes(s *snapshot.Snapshot, findings []check.Finding) {
 		}
 		findings[i].Remedies = remedies
 	}
+}
+
+// withSettledFixes adds the last step to a question that checks its own fixes.
+func withSettledFixes(s *snapshot.Snapshot, q check.Question) check.Question {
+	checkFixes := q.CheckFixes
+	q.CheckFixes = func(findings []check.Finding) {
+		checkFixes(findings)
+		settleFixes(s, findings)
+	}
+	return q
 }
 
 // withOutcome completes the check of a remedy with edits: whether they apply, and which permissions the user lacks.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
 // Options narrow a question.
@@ -28,4 +29,13 @@ type Options struct {
 	Removal *Removal
 	// History is what ReadHistory told of the snapshot, for questions about many pods.
 	History *History
+}
+
+// moment is the one that a question is about.
+func moment(s *snapshot.Snapshot, o Options) time.Time {
+	if o.At.IsZero() {
+		now, _ := s.Now()
+		return now
+	}
+	return o.At
 }

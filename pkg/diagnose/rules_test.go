@@ -7,6 +7,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/admission"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/past"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown/answers"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -57,7 +58,7 @@ func TestRegisteredCodes(t *testing.T) {
 			registered[code] = true
 		}
 	}
-	for _, code := range removalCodes() {
+	for _, code := range answers.Codes() {
 		registered[code] = true
 	}
 	for _, code := range admission.WhatIfCodes {

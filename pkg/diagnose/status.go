@@ -131,21 +131,3 @@ func entitle(c *facts.Pod, findings []check.Finding) []check.Finding {
 
 // longestTitle bounds a reason, which is an untrusted string.
 const longestTitle = 40
-
-// entitleRemoval uses each autoscaler's own term for a node that it does not remove.
-func entitleRemoval(byKarpenter bool) func([]check.Finding) []check.Finding {
-	return func(findings []check.Finding) []check.Finding {
-		for i, f := range findings {
-			switch entry, _ := report.Lookup(f.Code); {
-			case f.Title != "":
-			case entry.Heading != "":
-				findings[i].Title = entry.Heading
-			case f.Code.Has(report.PoolWide) && f.Key == "Drifted":
-				findings[i].Title = "Drift blocked"
-			case f.Category() == report.CategoryBlocked && !byKarpenter:
-				findings[i].Title = report.TitleScaleDownBlocked
-			}
-		}
-		return findings
-	}
-}

@@ -55,8 +55,6 @@ type layout struct {
 	causes int
 	// context is the note with background findings, and poolMaps are a NodePool's calendars and table of causes.
 	context, poolMaps, poolCauses bool
-	// budgetList is the YAML that a fix of budgets results in, which the answer of the command budgets always has.
-	budgetList bool
 	// terse cuts each missing source to one line.
 	terse bool
 	// noNotes and noMaps drop the figures that are only remarks or pictures.
@@ -65,7 +63,6 @@ type layout struct {
 
 // layouts go from the whole answer to the shortest. None drops what the fix rests on: figures, changes, steps, warnings and Verify.
 var layouts = []layout{
-	{causes: maxCauses, context: true, poolMaps: true, poolCauses: true, budgetList: true},
 	{causes: maxCauses, context: true, poolMaps: true, poolCauses: true},
 	{causes: maxCauses, poolMaps: true, poolCauses: true},
 	{causes: 2, poolMaps: true, poolCauses: true},
@@ -149,9 +146,8 @@ func (p *page) answerWith(r report.Report, others []report.Metadata, l layout) {
 	if l.noMaps || (r.Pool != nil && !l.poolMaps) { // all of them, because half a map misleads
 		a.Figures = slices.DeleteFunc(slices.Clone(a.Figures), isStrip)
 	}
-	if a.Fix != nil && !l.budgetList && r.Kind != report.BudgetReport {
-		fix := *a.Fix
-		fix.Budgets, a.Fix = nil, &fix
+	if a.Fix != nil && r.Kind != report.BudgetReport {
+		a.Fix = new(withoutBudgetFields(*a.Fix))
 	}
 	p.headline(a.Heading(), a.Subject, a.Headline, leadSeverity(r))
 	if figures := FiguresOf(a); len(figures) > 0 {
@@ -159,6 +155,7 @@ func (p *page) answerWith(r report.Report, others []report.Metadata, l layout) {
 		p.figures(figures)
 	}
 	listed := l.poolCauses && !a.Code.Has(report.Churn) && p.poolCauses(r)
+	blocked := p.nodeBlockers(r)
 	if a.Fix != nil {
 		p.blank()
 		if a.Record != nil && a.Record.Decides {
@@ -176,7 +173,7 @@ func (p *page) answerWith(r report.Report, others []report.Metadata, l layout) {
 	if context := p.also(r); context != "" && l.context {
 		notes = append(notes, context)
 	}
-	hasBody := listed || a.Fix != nil || len(FiguresOf(a)) > 0
+	hasBody := listed || blocked || a.Fix != nil || len(FiguresOf(a)) > 0
 	if hasBody || a.More > 0 {
 		p.blank()
 	}

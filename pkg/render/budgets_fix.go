@@ -28,6 +28,14 @@ func ResultYAML(f report.Fix) string {
 	return strings.TrimSuffix(report.BudgetsYAML(f.Budgets), "\n")
 }
 
+// withoutBudgetFields drops the changed fields of a list of budgets that the fix shows whole.
+func withoutBudgetFields(f report.Fix) report.Fix {
+	if ResultYAML(f) != "" && len(f.Week) > 0 {
+		f.Changes = slices.DeleteFunc(slices.Clone(f.Changes), func(c change.FieldChange) bool { return strings.HasPrefix(c.Field, "disruption.budgets") })
+	}
+	return f
+}
+
 // budgetResult writes the rows of the week that a fix changes, and the list that it results in.
 func (p *page) budgetResult(indent, labelWidth int, f report.Fix) {
 	p.lines(indent, "Week", labelWidth, p.palette.plain, changeLines(WeekChanges(f.Week), p.room(indent+labelWidth)))

@@ -1,6 +1,7 @@
 package render
 
 import (
+	"encoding/json"
 	"strings"
 
 	"github.com/charmbracelet/lipgloss"
@@ -20,7 +21,12 @@ func commandLines(command string, width int) []string {
 			if i < len(words)-1 {
 				more = 2
 			}
-			switch {
+			switch operations := patchLines(word, width); {
+			case len(operations) > 1: // a line break inside quotes needs no backslash
+				if line != "" {
+					lines = append(lines, line+" \\")
+				}
+				lines, line = append(lines, operations[:len(operations)-1]...), operations[len(operations)-1]
 			case line == "":
 				line = word
 			case width == 0, isOperator(word), lipgloss.Width(line)+1+lipgloss.Width(word)+more <= width:
@@ -33,6 +39,32 @@ func commandLines(command string, width int) []string {
 		if line != "" {
 			lines = append(lines, line)
 		}
+	}
+	return lines
+}
+
+// patchLines breaks a quoted JSON patch that is too wide before each operation, and an operation that is still too wide before its
+// value. JSON allows white space there. It is nil for any other word.
+func patchLines(word string, width int) (lines []string) {
+	flag, patch, found := strings.Cut(word, "'[")
+	body, closed := strings.CutSuffix(patch, "]'")
+	var operations []json.RawMessage
+	if !found || !closed || width == 0 || lipgloss.Width(word) <= width || strings.Contains(body, "'") || json.Unmarshal([]byte("["+body+"]"), &operations) != nil {
+		return nil
+	}
+	for i, op := range operations {
+		before, after := strings.Repeat(" ", len(flag)+len("'[")), ","
+		if i == 0 {
+			before = flag + "'["
+		}
+		if i == len(operations)-1 {
+			after = "]'"
+		}
+		line := before + string(op) + after
+		if head, value, ok := strings.Cut(line, `","value":`); ok && lipgloss.Width(line) > width {
+			lines, line = append(lines, head+`",`), strings.Repeat(" ", len(before)+1)+`"value":`+value
+		}
+		lines = append(lines, line)
 	}
 	return lines
 }

@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/charmbracelet/lipgloss"
+
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -29,6 +31,35 @@ func (p *page) poolCauses(r report.Report) bool {
 	}
 	if more := len(r.Pool.Causes) - len(causes); more > 0 {
 		p.hanging(strings.Repeat(" ", width+2), countOf(more, "more cause")+": add -o wide")
+	}
+	return true
+}
+
+// nodeBlockers lists the blockers of a node that has several, with what ends each. It reports whether it wrote anything.
+func (p *page) nodeBlockers(r report.Report) bool {
+	if r.Consolidation == nil || len(r.Consolidation.BlockedBy) < 2 {
+		return false
+	}
+	const maxListed, maxNameCells = 8, 50
+	all, column := r.Consolidation.BlockedBy, len("BLOCKED BY")
+	shown := all[:min(len(all), maxListed)]
+	for _, b := range shown {
+		column = min(max(column, lipgloss.Width(Escape(b.Summary))), maxNameCells, max(p.style.Width/2+10, minTextCells))
+	}
+	p.blank()
+	p.line(2, p.palette.strong, pad("BLOCKED BY", column+gap, false)+"ENDS WHEN")
+	for _, b := range shown {
+		names, ends := wrap(Escape(b.Summary), column), wrap(Escape(b.Ends), max(p.style.Width-2-column-gap, minTextCells))
+		for i := range max(len(names), len(ends)) {
+			names, ends = append(names, ""), append(ends, "")
+			if i > 0 && names[i] != "" {
+				names[i] = " " + names[i]
+			}
+			p.line(2, p.palette.plain, pad(names[i], column+gap, false)+ends[i])
+		}
+	}
+	if more := len(all) - len(shown); more > 0 {
+		p.line(2, p.palette.plain, countOf(more, "more blocker")+": add -o wide")
 	}
 	return true
 }

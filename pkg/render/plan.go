@@ -178,10 +178,8 @@ func planSaving(plan *report.Plan) string {
 		amount += " (" + planShare(share) + ")"
 	}
 	switch {
-	case plan.Applied == nil && len(plan.Steps) == 1:
-		return fmt.Sprintf("1 step saves %s and leaves %s.", amount, after)
 	case plan.Applied == nil:
-		return fmt.Sprintf("%d steps save %s and leave %s.", len(plan.Steps), amount, after)
+		return stepsHeadline(plan, amount, after)
 	case share > 0:
 		return fmt.Sprintf("The change saves %s and leaves %s.", amount, after)
 	case share < 0, plan.SavesShare == nil && plan.Saves.CPUs < 0:
@@ -247,7 +245,7 @@ func planPools(plan *report.Plan) table {
 }
 
 var planRisks = map[report.Risk]string{report.PodsMove: "pods move", report.ClusterSetting: "all pools", report.LowerRequests: "requests",
-	report.WeakerPDB: "weaker PDB", report.Downtime: "downtime", report.Protection: "evictions", report.Interruptions: "spot"}
+	report.Scheduling: "scheduling", report.NewPDB: "new PDB", report.WeakerPDB: "weaker PDB", report.Downtime: "downtime", report.Protection: "evictions", report.Interruptions: "spot"}
 
 // planSteps moves the action of a change to a line of its own where the table would be wider than width. A step shows up to
 // maxChanges changes.

@@ -27,8 +27,8 @@ type ScanOptions struct {
 // ScanTable writes a scan as kubectl lists objects, with a summary below it.
 func ScanTable(w io.Writer, r report.Report, o ScanOptions, s Style) error {
 	p := answerPage(s)
-	t := scanTable(r, o.Namespaces)
 	if o.Summary != nil {
+		t := scanTable(r, r.Scan.Rows, o.Namespaces)
 		for i := range t.columns {
 			t.columns[i].head = ""
 		}
@@ -38,6 +38,7 @@ func ScanTable(w io.Writer, r report.Report, o ScanOptions, s Style) error {
 		summary.incomplete(r, false)
 		return cmp.Or(p.flush(w), summary.flush(o.Summary))
 	}
+	t := scanTable(r, slices.DeleteFunc(slices.Clone(r.Scan.Rows), func(row report.ScanRow) bool { return len(row.KeptBy) > 0 }), o.Namespaces)
 	left := 0
 	if s.Width > 0 && len(t.rows) > maxScanRows {
 		t.rows, left = t.rows[:maxScanRows], len(t.rows)-maxScanRows
@@ -52,13 +53,13 @@ func ScanTable(w io.Writer, r report.Report, o ScanOptions, s Style) error {
 		}
 		p.blank()
 	}
+	p.keptBy(r)
 	p.scanSummary(*r.Scan)
 	p.incomplete(r, false)
 	return p.flush(w)
 }
 
-func scanTable(r report.Report, namespaces bool) table {
-	rows := r.Scan.Rows
+func scanTable(r report.Report, rows []report.ScanRow, namespaces bool) table {
 	t := table{gap: gap, columns: []column{{head: "NAMESPACE", wide: "namespace"}, {head: "NAME"}, {head: "PODS"}, {head: "REASON"}, {head: "AGE"}, {head: "OWNER", wide: "owner"}, {head: "FIX"}}}
 	first := ""
 	for _, row := range rows {

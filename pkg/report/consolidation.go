@@ -1,5 +1,7 @@
 package report
 
+import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 // Fate is what consolidation does with a node that it evaluates alone and now.
 type Fate string
 
@@ -26,6 +28,8 @@ type NodeVerdict struct {
 	// Blockers are the codes of all that blocks the node, and Unblocked is its verdict without them.
 	Blockers  []Code `json:"blockers,omitempty"`
 	Unblocked Fate   `json:"unblocked,omitempty"`
+	// BlockedBy lists the blockers with what ends each. Only the report of a node has it.
+	BlockedBy []NodeBlocker `json:"blockedBy,omitempty"`
 	// Replacement is the instance type that would replace the node.
 	Replacement  string   `json:"replacement,omitempty"`
 	HourlySaving *float64 `json:"hourlySaving,omitempty"`
@@ -34,6 +38,15 @@ type NodeVerdict struct {
 	// NeededBy is the pod, as namespace/name, that fits on no other node, and Constraint says why.
 	NeededBy   string `json:"neededBy,omitempty"`
 	Constraint string `json:"constraint,omitempty"`
+}
+
+// NodeBlocker is one thing that blocks a node.
+type NodeBlocker struct {
+	Code    Code   `json:"code"`
+	Summary string `json:"summary"`
+	// Ends says what ends it, and Until is the time if it ends by itself.
+	Ends  string       `json:"ends,omitempty"`
+	Until *metav1.Time `json:"until,omitempty"`
 }
 
 // NodeUse is one resource of a node: CPU in millicores, memory in bytes. Used is absent without the Metrics API.
@@ -68,4 +81,8 @@ type PoolCause struct {
 	Nodes   int    `json:"nodes"`
 	// Needed is how many of them would stay without any blocker too.
 	Needed int `json:"needed,omitempty"`
+	// Object is what has to change for a blocker to end, such as "PDB shop/web".
+	Object string `json:"object,omitempty"`
+	// Saves is what the step of the pool's plan saves that lifts the blocker, after the steps before it.
+	Saves *PlanSize `json:"saves,omitempty"`
 }

@@ -23,6 +23,10 @@ type Plan struct {
 	// negative if the files add to it.
 	Saves      *PlanSize `json:"saves,omitempty"`
 	SavesShare *float64  `json:"savesShare,omitempty"`
+	// SettingsSave is what the first steps save, which change only NodePool and autoscaler settings. It is absent without such steps.
+	SettingsSave *PlanSize `json:"settingsSave,omitempty"`
+	// OwnersSave is what the other steps add, which need the owners of workloads.
+	OwnersSave *PlanSize `json:"ownersSave,omitempty"`
 	// Requests is absent with -f.
 	Requests *PlanRequests `json:"requests,omitempty"`
 	// NoSaving names the blockers that were not worth lifting, and Kept says why the nodes that are left after all steps stay.
@@ -77,6 +81,8 @@ const (
 	PodsMove       Risk = "PodsMove"       // pods are evicted within their PodDisruptionBudgets
 	ClusterSetting Risk = "ClusterSetting" // the same, by a setting of the autoscaler that affects every pool
 	LowerRequests  Risk = "LowerRequests"  // pods restart with less reserved for their peaks
+	Scheduling     Risk = "Scheduling"     // a scheduling constraint of a workload is loosened
+	NewPDB         Risk = "NewPDB"         // pods that were never evicted get a PodDisruptionBudget that allows it
 	WeakerPDB      Risk = "WeakerPDB"      // one replica of several may be unavailable
 	Downtime       Risk = "Downtime"       // the only replica is unavailable while it moves
 	Protection     Risk = "Protection"     // a protection such as do-not-disrupt is removed
@@ -85,7 +91,7 @@ const (
 
 // Rank is 0 for the least risk.
 func (r Risk) Rank() int {
-	return rank(r, []Risk{PodsMove, ClusterSetting, LowerRequests, WeakerPDB, Downtime, Protection, Interruptions})
+	return rank(r, []Risk{PodsMove, ClusterSetting, LowerRequests, Scheduling, NewPDB, WeakerPDB, Downtime, Protection, Interruptions})
 }
 
 // PlanStep is one change, or several that free nodes only together.
@@ -95,6 +101,8 @@ type PlanStep struct {
 	Changes []string `json:"changes"`
 	// Risk is the highest of the changes.
 	Risk Risk `json:"risk"`
+	// NeedsOwner is set if the step, or one before it, changes more than NodePool and autoscaler settings or can lose data.
+	NeedsOwner bool `json:"needsOwner,omitempty"`
 	// From is set if the step frees nodes only once a budget window or a timed annotation has ended.
 	From *metav1.Time `json:"from,omitempty"`
 	// Requests are those that the step lowers. Only one step has any.

@@ -328,14 +328,17 @@ type Check struct {
 	Passed []CheckName `json:"passed,omitempty"`
 	// Remaining are the codes that still stand in the way once the edits are applied.
 	Remaining []Code `json:"remaining,omitempty"`
-	// Frees are the nodes that Karpenter removes in the simulation because of the edits, and HourlySaving is what that saves in
-	// dollars. For a question about one node, only that node counts.
+	// Frees are the nodes that the autoscaler removes in the simulation because of the edits; for a question about one node, only that
+	// node. HourlySaving is the forecast's cost without the edits minus its cost with them, in dollars.
 	Frees        []string `json:"frees,omitempty"`
 	HourlySaving *float64 `json:"hourlySaving,omitempty"`
-	// ShrinksAnyway is set if the cluster settles at the same size without the edits, because another node goes instead.
-	ShrinksAnyway bool `json:"shrinksAnyway,omitempty"`
+	// ShrinksAnyway is set if the cluster settles at the same size without the edits. RemovedAnyway are the nodes that are removed then.
+	ShrinksAnyway bool     `json:"shrinksAnyway,omitempty"`
+	RemovedAnyway []string `json:"removedAnyway,omitempty"`
 	// MayStay is set if the edits make the node removable, but the forecast removes other nodes first and then keeps it.
 	MayStay bool `json:"mayStay,omitempty"`
+	// From is when the simulated effect begins, if it waits for a budget window or a timer.
+	From *metav1.Time `json:"from,omitempty"`
 	// HourlyCost is what a fix that lowers turnover adds, in dollars.
 	HourlyCost *float64 `json:"hourlyCost,omitempty"`
 	// OldPodsGoFirst is set if running pods are deleted before their replacements are admitted, so that a denial is an outage.

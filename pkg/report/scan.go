@@ -63,6 +63,14 @@ type ScanRow struct {
 	Answer *Answer `json:"answer"`
 	// Workloads are the affected workloads, if there are several.
 	Workloads []Subject `json:"workloads,omitempty"`
+	// KeptBy is set for a scale-down blocker. It has an entry for each object to edit.
+	KeptBy []ScanBlocker `json:"keptBy,omitempty"`
 	// Examples are a few of the pods or nodes, for explain.
 	Examples []Metadata `json:"examples,omitempty"`
+}
+
+// ScanBlocker is a cause for which nodes of a NodePool or node group stay.
+type ScanBlocker struct {
+	Pool string `json:"pool"`
+	PoolCause
 }

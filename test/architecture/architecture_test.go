@@ -50,7 +50,7 @@ func inspect(p *packages.Package, visit func(ast.Node)) {
 	}
 }
 
-// Only the driver imports rule packages, and commands reach them only through the driver.
+// Only the driver and scaledown/answers import rule packages, and commands reach them only through the driver.
 func TestImports(t *testing.T) {
 	eachPackage(t, func(p *packages.Package, report func(ast.Node, string)) {
 		inspect(p, func(n ast.Node) {
@@ -61,7 +61,7 @@ func TestImports(t *testing.T) {
 			path := strings.Trim(spec.Path.Value, `"`)
 			below, inside := strings.CutPrefix(path, module+"pkg/diagnose/")
 			switch {
-			case strings.HasPrefix(path, rules) && p.PkgPath != module+"pkg/diagnose" && p.PkgPath != module+"pkg/diagnose/shrink":
+			case strings.HasPrefix(path, rules) && p.PkgPath != module+"pkg/diagnose" && p.PkgPath != internal+"scaledown/answers":
 				report(n, "imports the rule package "+below+"; what two packages need belongs in facts, fix or diagnosis")
 			case inside && !strings.HasPrefix(p.PkgPath, module+"pkg/diagnose") && below != "scan" && below != "top":
 				report(n, "imports "+below+" instead of pkg/diagnose")

@@ -3,6 +3,7 @@ package architecture
 import (
 	"go/ast"
 	"go/types"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -58,14 +59,16 @@ func uses(p *packages.Package, name *ast.Ident, function string) bool {
 	return ok && f.FullName() == module+"pkg/diagnose/internal/check."+function
 }
 
-// check.Lead chooses by the tiers of lead.go, and only the pipeline marks its choice.
+var definesTiers = regexp.MustCompile(`pkg/diagnose/(lead|internal/scaledown/answers/lead_\w+)\.go$`)
+
+// check.Lead chooses by the tiers of the lead files, and only the pipeline marks its choice.
 func TestOneFunctionChoosesTheLead(t *testing.T) {
 	eachPackage(t, func(p *packages.Package, report func(ast.Node, string)) {
 		eachFunction(p, func(function string, n ast.Node) {
 			name, ok := n.(*ast.Ident)
 			switch {
 			case !ok:
-			case uses(p, name, "Lead") && function != "check.lead" && !strings.HasSuffix(p.Fset.Position(n.Pos()).Filename, "pkg/diagnose/lead.go"):
+			case uses(p, name, "Lead") && function != "check.lead" && !definesTiers.MatchString(p.Fset.Position(n.Pos()).Filename):
 				report(n, "chooses a lead; give the check.Question its Tiers")
 			case uses(p, name, "Mark") && function != "check.Answer" && function != "diagnose.pools": // which keeps the pool's lead
 				report(n, "marks a lead; ask a check.Question")
@@ -89,7 +92,7 @@ var codeLimits = map[string]int{
 	internal + "watch":     14,
 }
 
-// What is needed of a code outside the rules and the planner is a trait in its catalogue row.
+// What is needed of a code outside the rules, the planner and the table of blockers is a trait in its catalogue row.
 func TestFewReferencesNameACode(t *testing.T) {
 	references := map[string][]string{}
 	eachPackage(t, func(p *packages.Package, _ func(ast.Node, string)) {
@@ -103,7 +106,7 @@ func TestFewReferencesNameACode(t *testing.T) {
 			}
 		}
 		inspect(p, func(n ast.Node) {
-			if namesCode(p, n) {
+			if namesCode(p, n) && !strings.HasSuffix(p.Fset.Position(n.Pos()).Filename, "scaledown/blocker_table.go") {
 				references[part] = append(references[part], p.Fset.Position(n.Pos()).String())
 			}
 		})

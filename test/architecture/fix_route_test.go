@@ -3,6 +3,7 @@ package architecture
 import (
 	"go/ast"
 	"go/types"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -12,14 +13,17 @@ import (
 
 // callers names, for each step of the route of a fix, the only functions that may take it. A name that ends in a dot is a package.
 var callers = map[string][]string{
-	"change.SetResources":  {"fix.", "plan."},
-	"change.EditArguments": {"fix.edit"},
-	"fix.followUpOf":       {"fix.editTemplate", "fix.notRolledOut", "fix.withPending", "fix.unchanged"},
-	"fix.CheckChange":      {"diagnose.checkPodFixes"},
-	"managed.Route":        {"managed.Deliver"},
-	"fix.Undo":             {"managed.Deliver"},
-	"managed.Deliver":      {"diagnose.settleFixes", "plan.propose"},
-	"fix.Changes":          {"diagnose.settleFixes", "managed.inOperator"},
+	"change.SetResources":    {"fix.", "plan."},
+	"change.EditArguments":   {"fix.edit"},
+	"change.OrderContainers": {"fix."},
+	"change.InTemplate":      {"fix."},
+	"change.StrategicPatch":  {"fix.", "managed."},
+	"fix.followUpOf":         {"fix.EditTemplate", "fix.editTemplate", "fix.notRolledOut", "fix.withPending", "fix.unchanged"},
+	"fix.CheckChange":        {"diagnose.checkPodFixes"},
+	"managed.Route":          {"managed.Deliver"},
+	"fix.Undo":               {"managed.Deliver"},
+	"managed.Deliver":        {"diagnose.settleFixes", "plan.propose"},
+	"fix.Changes":            {"diagnose.settleFixes", "managed.inOperator"},
 }
 
 func TestEveryFixTakesOneRoute(t *testing.T) {
@@ -44,6 +48,39 @@ func TestEveryFixTakesOneRoute(t *testing.T) {
 		}
 	}
 }
+
+// The other ways to build a patch take any path, so outside package fix only a NodePool's may name a template.
+func TestOnlyFixPatchesAPodTemplate(t *testing.T) {
+	patches := 0
+	eachPackage(t, func(p *packages.Package, report func(ast.Node, string)) {
+		if strings.HasPrefix(p.PkgPath, internal+"fix") {
+			return
+		}
+		text, patched, templates := ownText{p: p}, map[string]ast.Node{}, map[string]bool{}
+		eachFunction(p, func(function string, n ast.Node) {
+			if e, ok := n.(ast.Expr); ok && templatePath.MatchString(text.constant(e)) {
+				templates[function] = true
+			}
+			call, ok := n.(*ast.CallExpr)
+			if !ok || !slices.Contains([]string{"change.MergePatch", "change.JSONPatch"}, text.callee(call)) {
+				return
+			}
+			if object, ok := call.Args[0].(*ast.CallExpr); !ok || text.callee(object) != "change.NodePool" {
+				patched[function], patches = n, patches+1
+			}
+		})
+		for function, n := range patched {
+			if templates[function] {
+				report(n, function+" patches a pod template; use fix.EditTemplate")
+			}
+		}
+	})
+	if patches == 0 {
+		t.Error("no patch was found, so the search is broken")
+	}
+}
+
+var templatePath = regexp.MustCompile(`^(template|jobTemplate)$|^/spec/(template|jobTemplate)(/|$)`)
 
 // Changes and the undo follow from the steps, so that they cannot disagree with the command.
 func TestChangesAndUndoAreDerived(t *testing.T) {

@@ -210,7 +210,26 @@ func (j *Judged) row(f report.Finding, answer *report.Answer) *row {
 			r.Nodes = *b.Nodes
 		}
 	}
+	r.KeptBy = j.keptBy(r)
 	return r
+}
+
+// keptBy lists the objects behind the row of a scale-down blocker. A removal that is stuck is a failure, and has none.
+func (j *Judged) keptBy(r *row) (out []report.ScanBlocker) {
+	keeps := r.Code.Has(report.Blocker|report.Budgeted) && r.Severity != report.Critical
+	if !keeps || j.Report.Kind != report.NodePoolReport || j.Report.Pool == nil {
+		return nil
+	}
+	for _, cause := range j.Report.Pool.Causes {
+		if cause.Code == r.Code {
+			out = append(out, report.ScanBlocker{Pool: j.Pool, PoolCause: cause})
+		}
+	}
+	if len(out) == 0 {
+		cause := report.PoolCause{Code: r.Code, Summary: r.Answer.Headline, Nodes: max(r.Nodes, len(r.nodes)), Object: r.Subject.Kind + " " + r.Subject.Name}
+		out = []report.ScanBlocker{{Pool: j.Pool, PoolCause: cause}}
+	}
+	return out
 }
 
 // SubjectOf is a census's subject as a report names it.

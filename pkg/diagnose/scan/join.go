@@ -102,6 +102,11 @@ func (r *row) merge(o *row) {
 			r.Owners = append(r.Owners, owner)
 		}
 	}
+	for _, b := range o.KeptBy {
+		if !slices.Contains(r.KeptBy, b) {
+			r.KeptBy = append(r.KeptBy, b)
+		}
+	}
 	r.Nodes = max(r.Nodes, o.Nodes)
 	r.Examples = append(r.Examples, o.Examples...)
 	r.Examples = r.Examples[:min(len(r.Examples), maxExamples)]

@@ -129,14 +129,14 @@ func sortAmong(remedies []Remedy, among func(Remedy) bool) {
 	}
 }
 
-// best is the first remedy with steps or settings, or else the first. If those steps have a risk or only query other nodes,
-// the advice that the rule put before them comes first.
+// best is the first remedy with steps or settings, or else the first. If those steps have a risk, only query other nodes or
+// are not needed, the advice that the rule put before them comes first.
 func best(usable []Remedy) (i int, afterAdvice bool) {
 	i = max(0, slices.IndexFunc(usable, actionable))
 	r, advice := usable[i], usable[0]
 	applicable := r.Steps.Runnable() || len(r.Settings) > 0
 	riskier := applicable && r.Cautions.Risky() && !advice.Cautions.Risky()
-	return i, i > 0 && (IsNodeSearch(r) || riskier)
+	return i, i > 0 && (IsNodeSearch(r) || riskier || advice.NoChange)
 }
 
 // maxAlternatives is how many alternatives an answer names.

@@ -88,8 +88,10 @@ func (z *sizing) left(w *world) bool { return !slices.Contains(w.Rolled, z.objec
 
 // findOversized decides on the requests of every workload that has idle ones on the searched nodes.
 func (s *search) findOversized() {
-	s.usage = readUsage(s.facts.Snap, s.Options)
-	s.hpas, s.hpasErr = facts.ReadHPAs(s.facts.Snap)
+	if !s.usageRead {
+		s.usage, s.usageRead = readUsage(s.facts.Snap, s.Options), true
+		s.hpas, s.hpasErr = facts.ReadHPAs(s.facts.Snap)
+	}
 	s.demands = s.usage.demands(s.searchedNodes())
 	s.oversized, s.sizings, s.oversizedOn = nil, map[change.Object]*sizing{}, map[string][]*sizing{}
 	for _, d := range s.demands.all {
@@ -98,7 +100,7 @@ func (s *search) findOversized() {
 		}
 		z := s.size(d)
 		if s.sizings[d.object] = z; z.fix != nil {
-			s.oversized, s.sizingOf[z.fix] = append(s.oversized, z), z
+			s.oversized = append(s.oversized, z)
 		}
 	}
 	slices.SortStableFunc(s.oversized, func(a, b *sizing) int { return cmp.Compare(b.worth, a.worth) })
@@ -183,7 +185,7 @@ func (s *search) size(d *demand) *sizing {
 		remedy.Warn(report.CautionAvailability, name+" is down while it restarts.")
 	}
 	remedy = scaledown.ToWriter(s.facts, remedy)
-	z.fix = &proposal{target: name, action: "lower requests", risk: risk, cautions: remedy.Cautions, steps: func(*world) change.Steps { return remedy.Steps }}
+	z.fix = &proposal{target: name, action: "lower requests", sizing: z, lifts: scaledown.Cause{Object: name}, forNeed: true, risk: risk, cautions: remedy.Cautions, steps: func(*world) change.Steps { return remedy.Steps }}
 	return z
 }
 

@@ -8,25 +8,22 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 )
 
-// addGroups adds the node groups of Cluster Autoscaler, with the nodes that are known to be in each.
-func (w *world) addGroups(c *scaledown.Cluster) {
-	if len(c.Autoscaler().Status.Groups) == 0 {
+// noteGroups says which nodes of Cluster Autoscaler's node groups were not identified.
+func noteGroups(c *scaledown.Cluster) {
+	status := c.Autoscaler().Status.Groups
+	if len(status) == 0 {
 		return
 	}
-	groups := scaledown.GroupsOf(c)
-	known := groups.Known()
-	w.Known.NodeClaimsUnknown, w.Known.PoolsUnknown = known.NodeClaimsUnknown, known.PoolsUnknown
-	status, costs := c.Autoscaler().Status.Groups, "nodes that could not be matched to one node group are left out"
-	if len(groups.All) > len(status) {
+	groups, costs := scaledown.GroupsOf(c).All, "nodes that could not be matched to one node group are left out"
+	if len(groups) > len(status) {
 		costs = "nodes that could not be matched to one node group are simulated as " + scaledown.Unmatched + ", with their groups' minimum sizes added up"
 	}
-	for i, g := range groups.All[:min(len(groups.All), len(status))] {
+	for i, g := range groups[:min(len(groups), len(status))] {
 		if total := status[i].Health.Total; int64(len(g.Nodes)) < total {
 			c.Gaps.AddText("nodes of node groups", fmt.Sprintf("the status counts %d in %s, and %d were identified", total, check.Cut(g.Name, 200), len(g.Nodes)), costs, "")
 		}
 	}
 	noteUngrouped(c)
-	w.Known.Groups = known.Groups
 }
 
 // noteUngrouped names the worker nodes that no autoscaler removes, such as those of a group that was dropped from its configuration.

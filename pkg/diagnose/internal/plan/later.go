@@ -3,7 +3,6 @@ package plan
 import (
 	"fmt"
 	"maps"
-	"math"
 	"slices"
 	"time"
 
@@ -21,8 +20,6 @@ const maxLaterMoments = 4
 type moment struct {
 	at      time.Time
 	summary string
-	// restarts is set for a timer that any pod event resets.
-	restarts bool
 }
 
 // laterMoments are when a closed budget opens, and when the last timer and the last timed annotation end.
@@ -36,7 +33,8 @@ func (s *search) laterMoments() []moment {
 		}
 	}
 	asked := map[[2]string]bool{}
-	for _, v := range s.start.Verdicts() {
+	verdicts, _ := s.start.verdicts()
+	for _, v := range verdicts {
 		name, _ := v.Node.NodePool()
 		if key := [2]string{name, string(v.Reason)}; v.NoBudget && !asked[key] {
 			asked[key] = true
@@ -50,9 +48,22 @@ func (s *search) laterMoments() []moment {
 		}
 	}
 	add(moment{at: ends[disruption.CheckPodDoNotDisrupt], summary: "timed do-not-disrupt annotations have expired"})
-	add(moment{at: ends[disruption.CheckNotConsolidatable], summary: "consolidateAfter has elapsed, if no pod is added or removed", restarts: true})
+	add(moment{at: ends[disruption.CheckNotConsolidatable], summary: "consolidateAfter has elapsed, if no pod is added or removed"})
 	sorted := slices.SortedFunc(maps.Values(moments), func(a, b moment) int { return a.at.Compare(b.at) })
 	return sorted[:min(len(sorted), maxLaterMoments)]
+}
+
+// future is the forecast without a change at a later moment, or for the zero moment now.
+func (p *Planner) future(m moment) *outcome {
+	if m.at.IsZero() {
+		return p.start
+	}
+	if p.futures[m.at] == nil {
+		w := p.start.world
+		w.Known.Now = m.at
+		p.futures[m.at] = p.settle(w)
+	}
+	return p.futures[m.at]
 }
 
 // later continues the forecast from the start at each later moment.
@@ -65,40 +76,6 @@ func (s *search) later() (out []report.PlanLater) {
 		}
 	}
 	return out
-}
-
-// stepsAfterWaiting are for nodes that wait for a date and also need a fix. There are none if waiting alone changes the cluster's size,
-// because the steps would be credited with that change.
-func (s *search) stepsAfterWaiting() ([]step, moment) {
-	var dates []moment
-	var starts []*outcome
-	moments := s.laterMoments()
-	if !slices.ContainsFunc(moments, func(m moment) bool { return !m.restarts }) {
-		return nil, moment{}
-	}
-	for _, m := range moments {
-		if s.exhausted() {
-			return nil, moment{}
-		}
-		w := s.start.world
-		w.Known.Now = m.at
-		then := s.settle(w)
-		if !then.complete() || math.Abs(s.saving(s.start, then)) >= s.least {
-			return nil, moment{}
-		}
-		if !m.restarts {
-			dates, starts = append(dates, m), append(starts, then)
-		}
-	}
-	defer func(start *outcome, rules Rules) { s.start, s.rules = start, rules }(s.start, s.rules)
-	s.rules = nil // they describe the present, and would offer to end the wait
-	for i, m := range dates {
-		s.start = starts[i]
-		if steps, _ := s.run(); len(steps) > 0 {
-			return steps, m
-		}
-	}
-	return nil, moment{}
 }
 
 func (s *search) waitWarning(m moment) report.Cautions {

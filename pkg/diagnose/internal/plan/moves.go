@@ -2,28 +2,68 @@ package plan
 
 import (
 	"cmp"
+	"fmt"
+	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
-	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+// maxFixesPerNode bounds the fixes that a plan makes to free one node. A question about that node has no such limit.
+const maxFixesPerNode = 5
+
 // move is a candidate for a step.
 type move struct {
 	fixes []*proposal
-	risk  report.Risk
+	level level
 	key   string
 	// nodes are those that it is meant for, and worth is what they cost: about the most that it can save.
 	nodes map[string]bool
 	worth float64
-	// divisible: the fixes are in the order of their worth, and the first ones may be enough.
+	// divisible: the fixes are in the order of their worth, and the first ones may be enough. parts are the moves that it unites.
 	divisible bool
+	parts     []*move
 	// unblocks: the move lifts all blockers of one of its nodes, and does no more.
 	unblocks bool
+}
+
+// level orders moves: by tier, then settings before what needs an owner, then by risk.
+type level struct {
+	tier       tier
+	needsOwner bool
+	risk       report.Risk
+}
+
+func levelOf(fixes []*proposal) level {
+	l := level{risk: riskOf(fixes)}
+	for _, f := range fixes {
+		l.tier, l.needsOwner = max(l.tier, f.tier), l.needsOwner || !f.setting
+	}
+	return l
+}
+
+func (l level) compare(other level) int {
+	rank := func(l level) int {
+		if l.needsOwner {
+			return l.risk.Rank() + report.ClusterSetting.Rank() + 1
+		}
+		return l.risk.Rank()
+	}
+	return cmp.Or(cmp.Compare(l.tier, other.tier), rank(l)-rank(other))
+}
+
+func riskOf(fixes []*proposal) report.Risk {
+	return slices.MaxFunc(fixes, func(a, b *proposal) int { return a.risk.Rank() - b.risk.Rank() }).risk
+}
+
+// liftsProtection reports whether the move gives up something that a workload may rely on.
+func (m *move) liftsProtection() bool {
+	return m.level.needsOwner && (m.level.tier > routine || m.level.risk.Rank() > report.LowerRequests.Rank())
 }
 
 // changes is what a saving is divided by. Lower requests are one change, however many workloads get them.
@@ -34,106 +74,154 @@ func (m *move) changes() float64 {
 	return float64(len(m.fixes))
 }
 
-// mover collects the moves of one world, each once.
-type mover struct {
-	*fixer
-	byKey map[string]*move
-	moves []*move
-	// protections are the fixes that lift one. postponed are those of a node that a window or a timer holds too: they may save
-	// something later.
-	protections []*proposal
-	postponed   map[*proposal]bool
+func newMove(fixes []*proposal) *move {
+	fixes = slices.SortedStableFunc(slices.Values(fixes), func(a, b *proposal) int {
+		return cmp.Or(a.risk.Rank()-b.risk.Rank(), cmp.Compare(a.summary(), b.summary()))
+	})
+	var summaries []string
+	for _, f := range fixes {
+		summaries = append(summaries, f.summary())
+	}
+	return &move{fixes: fixes, level: levelOf(fixes), key: strings.Join(summaries, "\n"), nodes: map[string]bool{}}
 }
 
-// moves are the fixes for each node that is left, together where it takes several, the least risk first. protections are the fixes
-// that lift one which holds a node now.
-func (s *search) moves(from *outcome) (moves []*move, protections []*proposal) {
-	x := s.fixerOf(from)
-	m := &mover{fixer: x, byKey: map[string]*move{}, postponed: map[*proposal]bool{}}
-	for _, v := range from.Verdicts() {
-		name, _ := v.Node.NodePool()
-		if pool := from.world.Cluster.Pools[name]; pool != nil && s.searches(name) {
-			if fix, dead := x.world.DeleteDead(v.Node); dead {
-				m.add([]*proposal{x.only(fix)}, v.Node)
-			}
-			lifting, ok := x.lifting(v, pool)
-			m.recordLifted(lifting, x.waits(v, pool))
-			if ok {
-				m.addFor(v.Node, lifting, x.helping(v, pool))
+// unite makes one move of many, which takes a few simulations however many they are.
+func unite(moves []*move) *move {
+	all := &move{level: moves[0].level, key: fmt.Sprint("all of ", moves[0].level), nodes: map[string]bool{}, divisible: true, parts: moves}
+	seen := map[*proposal]bool{}
+	for _, m := range moves {
+		for _, f := range m.fixes {
+			if !seen[f] {
+				seen[f], all.fixes = true, append(all.fixes, f)
 			}
 		}
+		maps.Copy(all.nodes, m.nodes)
 	}
-	inGroups := from.GroupVerdicts()
-	x.countHolds(inGroups)
+	all.fixes = slices.DeleteFunc(all.fixes, func(f *proposal) bool { return seen[f.next] })
+	return all
+}
+
+// mover collects the moves of one outcome, each once.
+type mover struct {
+	*search
+	*candidates
+	world *world
+	byKey map[string]*move
+	// moves have the lowest level first, and within it the most worth for each change.
+	moves []*move
+	// protections are the routine fixes that lift one. The value says whether a node that it protects also waits for a time.
+	protections map[*proposal]bool
+	// waiting has the time until which a window or a timer holds a node. postponed are those nodes that need a fix as well.
+	waiting   map[string]time.Time
+	postponed []string
+}
+
+// movesAt collects the fixes for each node that is left, together where it takes several.
+func (s *search) movesAt(from *outcome) *mover {
+	if s.movers[from] != nil {
+		return s.movers[from]
+	}
+	m := &mover{search: s, candidates: s.candidatesAt(from), world: &from.world, byKey: map[string]*move{}, protections: map[*proposal]bool{}, waiting: map[string]time.Time{}}
+	ofKarpenter, inGroups := from.verdicts()
+	for _, v := range ofKarpenter {
+		if pool, _ := v.Node.NodePool(); s.covers(pool, v.Node) && from.world.Cluster.Pools[pool] != nil {
+			m.addKarpenterNode(v)
+		}
+	}
 	for _, v := range inGroups {
-		if s.searches(v.Group.Name) {
-			lifting, ok := x.liftingInGroup(v)
-			if m.recordLifted(lifting, false); ok {
-				m.addFor(v.Node, lifting, x.helpingInGroup(v))
-			}
+		if s.covers(v.Group.Name, v.Node) {
+			blocks, needs := m.fixer.GroupBlocks(v)
+			m.addNode(v.Node, blocks, needs)
 		}
 	}
 	m.addRequests()
-	m.sort()
-	return m.moves, slices.DeleteFunc(m.protections, func(f *proposal) bool { return m.postponed[f] })
-}
-
-func (s *search) fixerOf(from *outcome) *fixer {
-	x := &fixer{search: s, world: &from.world, found: map[fixKey]*proposal{}, sizes: map[string]int{}}
-	for _, pool := range from.Pools {
-		x.sizes[pool.Name] = pool.Settled.Nodes
-	}
-	return x
-}
-
-// waits reports whether a budget window or a timer holds a node, which ends by itself.
-func (x *fixer) waits(v *placement.Verdict, pool *karpenter.NodePool) bool {
-	return x.waitsForDate(v, pool) || slices.ContainsFunc(v.Blockers, func(b disruption.Blocker) bool { return !b.Until.IsZero() })
-}
-
-// sort puts the least risk first, and within it the most worth for each change.
-func (m *mover) sort() {
 	slices.SortFunc(m.moves, func(a, b *move) int {
-		return cmp.Or(a.risk.Rank()-b.risk.Rank(), cmp.Compare(b.worth/b.changes(), a.worth/a.changes()), cmp.Compare(a.key, b.key))
+		return cmp.Or(a.level.compare(b.level), cmp.Compare(b.worth/b.changes(), a.worth/a.changes()), cmp.Compare(a.key, b.key))
 	})
+	s.movers[from] = m
+	return m
 }
 
-// searches is false for a pool with high turnover, because every step adds evictions.
-func (s *search) searches(pool string) bool {
-	return (len(s.NodePools) == 0 || slices.Contains(s.NodePools, pool)) && !scaledown.Churns(s.facts, pool)
+func (m *mover) addKarpenterNode(v *placement.Verdict) {
+	dead := m.of(scaledown.Block{Check: scaledown.CheckDeadNode, Node: v.Node}, false)
+	if len(dead) > 0 {
+		m.add(dead, v.Node)
+	}
+	// Replacing a drifted node saves nothing, so only a question about that node looks for it.
+	if blocks, drifted := m.fixer.DriftBlocks(v); drifted && m.node != "" && len(blocks) > 0 {
+		m.addNode(v.Node, blocks, nil)
+		return
+	}
+	m.addNode(v.Node, m.fixer.Blocks(v), m.fixer.Needs(v))
 }
 
-func (m *mover) recordLifted(lifting []*proposal, waits bool) {
-	for _, f := range lifting {
-		f = cmp.Or(f.fallback, f)
-		postponed, seen := m.postponed[f]
-		if m.postponed[f] = postponed || waits; !seen && f.risk.Rank() >= report.WeakerPDB.Rank() {
-			m.protections = append(m.protections, f)
+// addNode adds the fixes that lift all blocks of a node: the first fix of each block, then the second of each, and so on.
+func (m *mover) addNode(n *disruption.Node, blocks, needs []scaledown.Block) {
+	var lists [][]*proposal
+	var until time.Time
+	longest, liftable := 1, true
+	for _, b := range blocks {
+		if list := m.of(b, false); len(list) > 0 {
+			lists, longest = append(lists, list), max(longest, len(list))
+		} else if liftable = liftable && !b.Until.IsZero(); b.Until.After(until) {
+			until = b.Until
+		}
+	}
+	m.noteProtections(lists, !until.IsZero())
+	switch {
+	case !liftable:
+		return
+	case !until.IsZero():
+		if m.waiting[n.Name()] = until; len(lists) > 0 {
+			m.postponed = append(m.postponed, n.Name())
+		}
+		return
+	}
+	var helping [][]*proposal
+	for _, b := range needs {
+		helping = append(helping, m.of(b, true))
+	}
+	for i := range longest {
+		var lifting []*proposal
+		for _, list := range lists {
+			lifting = appendNew(lifting, list[min(i, len(list)-1)])
+		}
+		m.addWithHelp(n, lifting, helping)
+	}
+}
+
+func (m *mover) noteProtections(lists [][]*proposal, waits bool) {
+	for _, list := range lists {
+		if f := cmp.Or(list[0].next, list[0]); f.tier == routine && f.risk.Rank() > report.LowerRequests.Rank() {
+			m.protections[f] = m.protections[f] || waits
 		}
 	}
 }
 
-// addFor adds the fixes that a node needs: alone, with each that may help, and with all of those.
-func (m *mover) addFor(n *disruption.Node, needed, helping []*proposal) {
-	all, on := helping, m.oversizedOn[n.Name()]
-	if i := slices.IndexFunc(on, func(z *sizing) bool { return z.worth >= m.minStepSaving && z.left(m.world) }); i >= 0 && len(needed) > 0 {
-		helping = append(slices.Clip(helping), on[i].fix)
+// addWithHelp adds the fixes that unblock a node: alone, with each fix for one of its needs, and with a routine fix for every need.
+func (m *mover) addWithHelp(n *disruption.Node, lifting []*proposal, helping [][]*proposal) {
+	each, blocked := slices.Concat(helping...), len(lifting) > 0
+	oversized := m.oversizedOn[n.Name()]
+	if i := slices.IndexFunc(oversized, func(z *sizing) bool { return z.worth >= m.minStepSaving && z.left(m.world) }); i >= 0 && blocked {
+		each = append(each, oversized[i].fix)
 	}
-	if m.large && len(needed) > 0 { // a fix of no more risk gets its turn once the node is unblocked
-		helping = slices.DeleteFunc(slices.Clone(helping), func(f *proposal) bool { return f.risk.Rank() <= riskOf(needed).Rank() })
-		all = nil
+	if blocked && m.limits.postpone {
+		each, helping = slices.DeleteFunc(each, func(f *proposal) bool { return f.risk.Rank() <= riskOf(lifting).Rank() }), nil
 	}
-	sets := [][]*proposal{needed, slices.Concat(needed, all)}
-	for _, f := range helping {
-		sets = append(sets, append(slices.Clip(needed), f))
+	all := lifting
+	for _, list := range helping {
+		if len(list) > 0 && list[0].tier == routine {
+			all = appendNew(all, list[0])
+		}
+	}
+	sets := [][]*proposal{lifting, all}
+	for _, f := range each {
+		sets = append(sets, appendNew(lifting, f))
 	}
 	for i, fixes := range sets {
-		if len(fixes) > 0 && len(fixes) <= maxFixesPerNode {
+		if len(fixes) > 0 && (i == 0 && m.node != "" || len(fixes) <= maxFixesPerNode) {
 			added := m.add(fixes, n)
 			added.unblocks = added.unblocks || i == 0
-			if second := fallbacks(fixes); second != nil {
-				m.add(second, n)
-			}
 		}
 	}
 }
@@ -142,7 +230,7 @@ func (m *mover) addFor(n *disruption.Node, needed, helping []*proposal) {
 // pods of any node.
 func (m *mover) addRequests() {
 	for _, risk := range []report.Risk{report.LowerRequests, report.Downtime} {
-		one := &move{risk: risk, nodes: map[string]bool{}, divisible: true}
+		one := &move{level: level{needsOwner: true, risk: risk}, key: "requests " + string(risk), nodes: map[string]bool{}, divisible: true}
 		for _, z := range m.oversized {
 			if z.fix.risk.Rank() <= risk.Rank() && z.left(m.world) {
 				one.fixes = append(one.fixes, z.fix)
@@ -153,13 +241,6 @@ func (m *mover) addRequests() {
 			m.moves = append(m.moves, one)
 		}
 	}
-}
-
-func newMove(fixes []*proposal) *move {
-	fixes = slices.SortedStableFunc(slices.Values(fixes), func(a, b *proposal) int {
-		return cmp.Or(a.risk.Rank()-b.risk.Rank(), cmp.Compare(a.summary(), b.summary()))
-	})
-	return &move{fixes: fixes, risk: riskOf(fixes), key: strings.Join(summaries(fixes), "\n"), nodes: map[string]bool{}}
 }
 
 func (m *mover) add(fixes []*proposal, n *disruption.Node) *move {
@@ -180,25 +261,14 @@ func (m *mover) meantFor(one *move, nodes ...*disruption.Node) {
 	}
 }
 
-func summaries(fixes []*proposal) (out []string) {
-	for _, f := range fixes {
-		out = append(out, f.summary())
-	}
-	return out
-}
-
-func riskOf(fixes []*proposal) report.Risk {
-	return slices.MaxFunc(fixes, func(a, b *proposal) int { return a.risk.Rank() - b.risk.Rank() }).risk
-}
-
-func (s *search) worthOf(n *disruption.Node) float64 {
+func (p *Planner) worthOf(n *disruption.Node) float64 {
 	var size placement.Size
 	if n.Node != nil {
 		size.Cores = n.Node.Status.Capacity.Cpu().AsApproximateFloat64()
 	}
 	var priced bool
-	if size.Cost, priced = s.start.world.Cluster.Price(n); !priced {
+	if size.Cost, priced = p.start.world.Cluster.Price(n); !priced {
 		size.UnpricedCores = size.Cores
 	}
-	return s.measure(size)
+	return p.measure(size)
 }

@@ -1,7 +1,9 @@
 // Package plan forecasts where NodePools and node groups settle, and searches for the few changes that free the most nodes. Every figure
 // comes from the simulator in pkg/disruption/placement, run on the cluster with the plan's own edits applied.
 //
-// Start at [Make]. fix*.go has the changes that a plan may make, search.go chooses among them, and files.go tries the user's own.
+// There is one search (search.go). It takes its moves from the table of blockers (candidates.go, moves.go, rounds.go) and a goal
+// (goal.go), and [scaledown.Judge] says what each move saves. [Make] shows its result as a plan, and a [Planner] gives it to explain and
+// scan. files.go tries the user's own changes instead.
 package plan
 
 import (
@@ -13,9 +15,7 @@ import (
 	"strings"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
@@ -24,7 +24,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/managed"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
-	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -45,13 +44,19 @@ type Options struct {
 	Progress func(simulations int) error
 }
 
+// The effort of the command plan, which is far more than that of explain.
+const (
+	minEffort    = 150_000_000
+	effortPerPod = 50_000
+)
+
 // Make plans, and notes in the cluster's gaps what narrows the plan.
-func Make(c *scaledown.Cluster, rules Rules, o Options) (*report.Plan, error) {
+func Make(c *scaledown.Cluster, o Options) (*report.Plan, error) {
 	if err := checkWindows(c.Karpenter.Pools, o.Windows); err != nil {
 		return nil, err
 	}
-	s := newSearch(c, o, 0)
-	s.rules = rules
+	noteGroups(c)
+	s := planSearch(c, o)
 	now := s.start.now()
 	out := &report.Plan{Now: scaledown.SizeOf(now), Steps: []report.PlanStep{}}
 	last := s.start
@@ -61,15 +66,14 @@ func Make(c *scaledown.Cluster, rules Rules, o Options) (*report.Plan, error) {
 		if o.Files != nil {
 			last, err = s.tryFiles(out)
 		} else {
-			last = s.propose(out)
-			s.noteLeftOut(last)
+			last = s.solve().propose(out)
 		}
 		if err != nil {
 			return nil, err
 		}
 		if whole := s.measure(s.start.size); last != s.start {
 			if out.Saves = new(scaledown.Saving(s.start.size, last.size)); whole > 0 {
-				out.SavesShare = new(math.Round(s.saving(s.start, last)/whole*1e4)/1e4 + 0)
+				out.SavesShare = new(math.Round((whole-s.measure(last.size))/whole*1e4)/1e4 + 0)
 			}
 		}
 		out.Kept = s.kept(last)
@@ -80,80 +84,65 @@ func Make(c *scaledown.Cluster, rules Rules, o Options) (*report.Plan, error) {
 	if s.start.Simulated && o.Files == nil {
 		out.Later = s.later() // last, for it moves the start's clock
 	}
-	out.Bounded = s.bounded
+	out.Bounded = s.bounded || last.Bounded
 	return out, s.err
 }
 
-func newSearch(c *scaledown.Cluster, o Options, settleLimit int) *search {
-	s := &search{Options: o, facts: c, settleLimit: settleLimit, sizingOf: map[*proposal]*sizing{}, workloads: readWorkloads(c.Snap), protected: map[types.NamespacedName]*corev1.Pod{}, podsOf: map[string][]*corev1.Pod{}}
-	w := world{scaledown.OverlayOf(c)}
-	w.addGroups(c)
-	s.large, s.limit = len(w.Cluster.Nodes) > largeCluster, max(maxEffort, effortPerPod*len(c.Pods))
-	for pod := range w.Pods {
-		if _, has := pod.Annotations[karpenter.DoNotDisruptAnnotation]; has {
-			s.protected[types.NamespacedName{Namespace: pod.Namespace, Name: pod.Name}] = pod
-		}
-		if ref, ok := workload.Of(&pod.ObjectMeta); ok {
-			s.podsOf[workloadName(ref)] = append(s.podsOf[workloadName(ref)], pod)
-		}
-	}
-	s.start = s.settle(w)
-	now := s.start.now()
-	s.measure = scaledown.Measure(now)
-	average := s.measure(now) / float64(max(now.Nodes, 1))
-	s.least = max(average/10, 1e-6)
-	s.minStepSaving = max(s.least, min(s.measure(now)/400, average*0.9))
-	return s
-}
-
-// now is the size before anything is simulated.
-func (o *outcome) now() (sum placement.Size) {
-	for _, pool := range slices.Concat(o.Pools, o.Groups) {
-		sum = sum.Plus(pool.Now)
-	}
-	return sum
+// planSearch has a budget and a forecast of its own, which the cluster's rules do not see.
+func planSearch(c *scaledown.Cluster, o Options) *search {
+	effort := &scaledown.Effort{Limit: max(minEffort, effortPerPod*len(c.Pods))}
+	p := newPlanner(c, o, effort, scaledown.Forecast(new(scaledown.OverlayOf(c)), nil, effort))
+	return p.newSearch(question{pools: strings.Join(o.NodePools, "\n")}, effort.Limit)
 }
 
 // propose fills in the steps and returns where they lead.
-func (s *search) propose(out *report.Plan) *outcome {
-	s.findOversized()
-	steps, useless := s.run()
-	if len(steps) == 0 {
-		steps, useless = s.smallSteps(useless)
-	}
-	var wait moment
-	if len(steps) == 0 {
-		steps, wait = s.stepsAfterWaiting()
-	}
-	at, undoer := s.start, fix.NewUndoer(s.facts.Snap)
+func (r *result) propose(out *report.Plan) *outcome {
+	at, undoer := r.start, fix.NewUndoer(r.facts.Snap)
 	var all change.Steps
-	for _, st := range steps {
+	for _, st := range r.steps {
 		all = all.Then(st.steps)
 	}
-	router := managed.NewRouter(s.facts.Snap, all)
-	for _, st := range steps {
-		r, usage := s.describe(st.fixes)
+	router, settings := managed.NewRouter(r.facts.Snap, all), settingSteps(r.steps)
+	for i, st := range r.steps {
+		described, usage := r.describe(st.fixes)
 		out.Usage = cmp.Or(usage, out.Usage)
-		routed, located := router.Deliver(report.Subject{}, check.Remedy{Steps: st.steps, Cautions: r.Warnings}, undoer)
+		st.steps = r.printable(at, st)
+		routed, located := router.Deliver(report.Subject{}, check.Remedy{Steps: st.steps, Cautions: described.Warnings}, undoer)
 		manual := slices.DeleteFunc(routed.Output().Procedure, func(step report.Step) bool { return step.Manual == "" })
 		if beyondYAML := slices.ContainsFunc(manual, func(step report.Step) bool { return step.YAML == "" }); routed.Routed || beyondYAML {
-			r.Manual = manual
+			described.Manual = manual
 		}
-		r.Values, r.Warnings, r.Undo = located, routed.Cautions, routed.Undo
-		r.Command, r.YAML, r.Edits = st.steps.String(), st.steps.Snippet(), st.steps.Edits()
-		r.Budgets = s.changedBudgets(at, st.outcome)
-		if !wait.at.IsZero() {
-			r.From, r.Warnings = new(metav1.NewTime(wait.at)), s.waitWarning(wait).And(r.Warnings)
-			useless = nil // they were tried only at the present time
+		described.Values, described.Warnings, described.Undo = located, routed.Cautions, routed.Undo
+		described.Command, described.YAML, described.Edits = st.steps.String(), st.steps.Snippet(), st.steps.Edits()
+		described.Budgets, described.NeedsOwner = r.changedBudgets(at, st.outcome), i >= settings
+		if wait := r.goal.wait; !wait.at.IsZero() {
+			described.From, described.Warnings = new(metav1.NewTime(wait.at)), r.waitWarning(wait).And(described.Warnings)
 		}
-		out.Steps, out.Severity, at = append(out.Steps, completed(r, at, st.outcome)), report.Info, st.outcome
+		out.Steps, out.Severity, at = append(out.Steps, completed(described, at, st.outcome)), report.Info, st.outcome
 	}
-	out.Requests = s.requests(steps)
-	for _, f := range useless {
-		out.NoSaving = append(out.NoSaving, f.target)
+	afterSettings := r.start
+	if settings > 0 {
+		afterSettings = r.steps[settings-1].outcome
+		out.SettingsSave = new(scaledown.Saving(r.start.size, afterSettings.size))
 	}
-	slices.Sort(out.NoSaving)
+	if settings < len(r.steps) {
+		out.OwnersSave = new(scaledown.Saving(afterSettings.size, at.size))
+	}
+	out.Requests, out.NoSaving = r.requests(r.steps), r.useless(at)
+	r.noteLeftOut(at)
 	return at
+}
+
+// printable withholds the commands of a step that can lose a pod for good, because scripts run those of a plan.
+func (r *result) printable(from *outcome, st step) change.Steps {
+	if !slices.ContainsFunc(st.fixes, func(f *proposal) bool { return f.irreplaceable }) {
+		return st.steps
+	}
+	text := "Ask the owner whether the pod and its local data can be lost."
+	if freed := r.effect(from, st.outcome).Frees; len(freed) > 0 {
+		text += " For the command, run: " + change.ExplainNode(freed[0]).String()
+	}
+	return st.steps.Manual().Then(change.ByHand(text))
 }
 
 func (s *search) changedBudgets(before, after *outcome) (out []report.PlanBudgets) {
@@ -172,8 +161,8 @@ func (s *search) changedBudgets(before, after *outcome) (out []report.PlanBudget
 func (s *search) describe(fixes []*proposal) (r report.PlanStep, usage string) {
 	var lowered []*sizing
 	for _, f := range fixes {
-		if s.sizingOf[f] != nil {
-			lowered = append(lowered, s.sizingOf[f])
+		if f.sizing != nil {
+			lowered = append(lowered, f.sizing)
 		} else if !slices.Contains(r.Changes, f.summary()) {
 			r.Changes = append(r.Changes, f.summary())
 		}

@@ -117,7 +117,7 @@ func (c *cluster) read(t *testing.T) *scaledown.Cluster {
 
 func mustMake(t *testing.T, c *scaledown.Cluster, o Options) *report.Plan {
 	t.Helper()
-	plan, err := Make(c, nil, o)
+	plan, err := Make(c, o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -158,7 +158,7 @@ func TestSearch(t *testing.T) {
 		{"a policy that holds needed nodes", newCluster(whenEmpty, 2).pods(set, "a", "3", false, 0, 1), "2"},
 		{"a PDB", newCluster(open, 2).pods(set, "a", "1", false, 0, 1).pdb("a", "a", 2, 0, ""), "2; WeakerPDB [a] 1"},
 		{"a PDB on needed nodes", newCluster(open, 2).pods(set, "a", "3", false, 0, 1).pdb("a", "a", 2, 0, ""), "2; useless [PDB ns/a]"},
-		{"an operator's PDB", newCluster(open, 2).pods(set, "a", "1", false, 0, 1).pdb("a", "a", 2, 0, `,"ownerReferences":[{"kind":"Cluster"}]`), "2"},
+		{"an operator's PDB, as the last resort", newCluster(open, 2).pods(set, "a", "1", false, 0, 1).pdb("a", "a", 2, 0, `,"ownerReferences":[{"kind":"Cluster"}]`), "2; WeakerPDB [a] 1"},
 		{"a single replica", newCluster(open, 2).pods(set, "a", "1", false, 0).pdb("a", "a", 1, 0, "").pods("Job", "j", "1", true, 1), "2; Downtime [a] 1"},
 		{"two PDBs", newCluster(open, 2).pods(set, "a", "1", false, 0, 1).pdb("lax", "a", 2, 2, "").pdb("strict", "a", 2, 1, ""), "2; WeakerPDB [lax] 1"},
 		{"a running Job", newCluster(open, 2).pods("Job", "j", "1", true, 0, 1), "2"},
@@ -245,30 +245,31 @@ func blocked(nodes int) *cluster {
 
 // Three quarters of the nodes can be freed, by as many changes: more than there are steps.
 func TestSearchIsComplete(t *testing.T) {
-	for _, nodes := range []int{2*maxSteps + 4, largeCluster + 30} {
+	for _, nodes := range []int{2*maxSingleSteps + 4, scaledown.LargeCluster + 30} {
 		plan := mustMake(t, blocked(nodes).read(t), Options{})
 		changes := 0
 		for _, step := range plan.Steps {
 			changes += len(step.Changes)
 		}
 		left := plan.Steps[len(plan.Steps)-1].After.Nodes
-		if plan.Bounded || left != nodes/4 || changes > nodes*7/8 || len(plan.Steps) > maxSteps+2 || plan.Saves.Nodes != nodes-left || *plan.SavesShare != 0.75 {
+		if plan.Bounded || left != nodes/4 || changes > nodes*7/8 || len(plan.Steps) > maxSingleSteps+2 || plan.Saves.Nodes != nodes-left || *plan.SavesShare != 0.75 {
 			t.Errorf("%d nodes: bounded %t, %d changes: %s", nodes, plan.Bounded, changes, spell(plan))
 		}
 	}
 }
 
 func TestSearchStopsAtItsLimitAndSaysSo(t *testing.T) {
-	s := newSearch(blocked(4).read(t), Options{}, 0)
+	s := planSearch(blocked(4).read(t), Options{})
 	s.limit = 0
-	if steps, useless := s.run(); !s.bounded || len(steps)+len(useless) > 0 {
-		t.Errorf("bounded %t, %d steps, %d useless", s.bounded, len(steps), len(useless))
+	r := s.solve()
+	if useless := r.useless(s.start); !s.bounded || len(r.steps)+len(useless) > 0 {
+		t.Errorf("bounded %t, %d steps, %d useless", s.bounded, len(r.steps), len(useless))
 	}
 }
 
 // The edits of a large cluster's plan, which was simulated step on step, save as much if they are applied at once.
 func TestResumedSearchKeepsItsPromise(t *testing.T) {
-	c := blocked(largeCluster+10).pods("StatefulSet", "b", "1", true, 0, 1, 2, 3).edit("nodepools.karpenter.sh", "OrUnderutilized", "").read(t)
+	c := blocked(scaledown.LargeCluster+10).pods("StatefulSet", "b", "1", true, 0, 1, 2, 3).edit("nodepools.karpenter.sh", "OrUnderutilized", "").read(t)
 	plan := mustMake(t, c, Options{})
 	w := world{scaledown.OverlayOf(c)}
 	for _, step := range plan.Steps {
@@ -309,7 +310,7 @@ func TestWindowDoesNotDependOnTheHour(t *testing.T) {
 
 func TestCancel(t *testing.T) {
 	stop := errors.New("interrupted")
-	if _, err := Make(newCluster(open, 1).read(t), nil, Options{Progress: func(int) error { return stop }}); !errors.Is(err, stop) {
+	if _, err := Make(newCluster(open, 1).read(t), Options{Progress: func(int) error { return stop }}); !errors.Is(err, stop) {
 		t.Errorf("got %v", err)
 	}
 }

@@ -2,109 +2,197 @@ package plan
 
 import (
 	"slices"
-
-	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/types"
+	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
-	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Bounds of the search.
-const (
-	// maxSteps are chosen one by one, and so are the steps of a large cluster among up to fewMoves. After that, the changes of one
-	// risk are one step.
-	maxSteps        = 12
-	fewMoves        = 6
-	maxFixesPerNode = 5 // fixes for one node
-	// Above largeCluster nodes, a simulation goes on from the one before it.
-	largeCluster = 50
-	// The limit of work is in the simulator's unit, of which 10 million take about a second of CPU.
-	maxEffort    = 150_000_000
-	effortPerPod = 50_000
-)
-
-// search chooses steps greedily: the least risk first, and within it the largest saving for each change.
+// search answers one question. It chooses steps greedily: the lowest level first, and within it the largest saving for each change.
 type search struct {
-	Options
-	facts *scaledown.Cluster
-	rules Rules
-	start *outcome
-	// measure is what is saved. least is the smallest difference that counts. A step has to save minStepSaving, which is
-	// more in a large cluster: any change there shifts the packing, and with it the cost, by a fraction of a node.
-	measure              func(placement.Size) float64
-	least, minStepSaving float64
+	*Planner
+	// pools limit the search, and none is all. node is set instead if the question is about one.
+	pools []string
+	node  string
+	goal  goal
 
-	workloads map[string]*facts.Workload // by workloadName, of those that were read
-	podsOf    map[string][]*corev1.Pod   // by workloadName
-	protected map[types.NamespacedName]*corev1.Pod
-
-	usage   usage
 	demands demands
-	hpas    facts.HPAs
-	hpasErr error
 	// sizings are of the workloads with idle requests. oversized are those with a fix, the largest first; oversizedOn by their nodes.
 	sizings     map[change.Object]*sizing
 	oversized   []*sizing
 	oversizedOn map[string][]*sizing
-	sizingOf    map[*proposal]*sizing
 
+	movers map[*outcome]*mover
+	joined map[*move][]*move
+	// failed has the saving of each move that was tried and is no step, so that only a goal which asks for less tries it again.
+	failed map[trial]float64
+	// triedBefore are the keys of the moves that were tried before the last step.
+	triedBefore map[string]bool
 	// doubts are those of the moves that were tried, each kind once: one may have saved more than was simulated.
 	doubts []placement.Doubt
-	// tooSmall: a fix of the last round of explained ones saved less than minStepSaving.
-	tooSmall bool
 
-	// settleLimit bounds the effort of one simulation. Zero is the simulator's own limit.
-	settleLimit         int
-	large               bool
-	limit               int // of effort
-	effort, simulations int
-	bounded             bool
-	err                 error // why the search was cancelled
+	// limit is the effort at which the search stops, and bounded says that it or a simulation has.
+	limit   int
+	bounded bool
 }
 
-// outcome is the result of simulating a world until the autoscalers have nothing left to do.
-type outcome struct {
-	world world
-	*placement.Settlement
-	size placement.Size
-	// steps made the world from the one before.
-	steps change.Steps
-	// explained is nil until it is needed.
-	explained *explanation
+type trial struct {
+	from *outcome
+	key  string
 }
 
-// complete reports whether the simulation ran to its end. o may be nil.
-func (o *outcome) complete() bool { return o != nil && !o.Bounded }
+// step is fixes and where they lead, after the steps before.
+type step struct {
+	fixes []*proposal
+	*outcome
+}
 
-func (s *search) settle(w world) *outcome {
-	if s.settleLimit > 0 {
-		return s.counted(w, s.facts.Planner().With(&w.Cluster, w.Known).SettleWithin(s.settleLimit))
+// result is a finished search. Without steps, its goal is the first one.
+type result struct {
+	*search
+	steps []step
+}
+
+func (p *Planner) newSearch(q question, limit int) *search {
+	s := &search{Planner: p, node: q.node, goal: goal{start: p.start}, limit: limit, bounded: p.start.Bounded,
+		movers: map[*outcome]*mover{}, joined: map[*move][]*move{}, failed: map[trial]float64{}}
+	if q.pools != "" {
+		s.pools = strings.Split(q.pools, "\n")
 	}
-	return s.counted(w, s.facts.Planner().SettleVariant(&w.Cluster, w.Known))
+	return s
 }
 
-func (s *search) counted(w world, settled *placement.Settlement) *outcome {
-	o := &outcome{world: w, Settlement: settled}
-	o.size = settledSize(o.Settlement)
-	s.effort, s.bounded = s.effort+o.Effort, s.bounded || o.Bounded
-	if s.simulations++; s.Progress != nil && s.err == nil {
-		s.err = s.Progress(s.simulations)
+// searches is false for a pool with high turnover, because every step adds evictions.
+func (s *search) searches(pool string) bool {
+	return (len(s.pools) == 0 || slices.Contains(s.pools, pool)) && !scaledown.Churns(s.facts, pool)
+}
+
+// covers reports whether the search makes moves for a node of a pool.
+func (s *search) covers(pool string, n *disruption.Node) bool {
+	return (s.node == "" || s.node == n.Name()) && s.searches(pool)
+}
+
+func (s *search) exhausted() bool {
+	s.bounded = s.bounded || s.effort.Spent > s.limit
+	return s.effort.Spent > s.limit || s.err != nil
+}
+
+// solve runs the search for one goal after the other, until one has a step.
+func (s *search) solve() *result {
+	if !s.start.complete() || s.node != "" && !s.mayFreeNode() {
+		return &result{search: s}
 	}
+	if s.node == "" {
+		s.findOversized()
+	}
+	for s.goal = range s.goals {
+		if s.node != "" && s.goal.start.Removed(s.node) { // waiting is enough
+			return &result{search: s}
+		}
+		if steps := s.run(); len(steps) > 0 {
+			return &result{s, steps}
+		}
+	}
+	s.goal = goal{start: s.start, minSaving: s.minStepSaving}
+	return &result{search: s}
+}
+
+// mayFreeNode is false if the search's node goes anyway, or if its pool must not get more evictions.
+func (s *search) mayFreeNode() bool {
+	pool := scaledown.PoolOf(s.facts, s.node)
+	return pool != "" && s.searches(pool) && !s.start.Removed(s.node)
+}
+
+// run returns the steps toward the goal. A node takes one.
+func (s *search) run() (steps []step) {
+	s.triedBefore = map[string]bool{}
+	for at := s.goal.start; at.complete() && !s.exhausted(); {
+		m, after := s.next(at, len(steps))
+		if m == nil {
+			break
+		}
+		if s.node != "" {
+			return []step{s.trimmedPath(m, after)}
+		}
+		steps, at = append(steps, step{m.fixes, after}), after
+	}
+	return s.tidy(steps)
+}
+
+// next is the best move of the first round that has one; nil if none does.
+func (s *search) next(at *outcome, taken int) (*move, *outcome) {
+	var tried []*move
+	for moves := range s.rounds(at, taken) {
+		best, after := s.best(at, moves)
+		if tried = append(tried, moves...); best == nil && !s.exhausted() {
+			continue
+		}
+		for _, m := range tried {
+			_, failed := s.failed[trial{at, m.key}]
+			for _, part := range append(m.parts, m) {
+				s.triedBefore[part.key] = s.triedBefore[part.key] || failed || len(m.parts) > 0
+			}
+		}
+		return best, after
+	}
+	return nil, nil
+}
+
+// best is the move that saves the most for each change. For a node it is the first that frees it, which has the fewest changes.
+func (s *search) best(from *outcome, moves []*move) (best *move, after *outcome) {
+	var most float64
+	for _, m := range moves {
+		cannotWin := best != nil && (s.node != "" || m.worth/m.changes() <= most)
+		if cannotWin || s.exhausted() {
+			break
+		}
+		if m, o := s.tryMove(from, m); m != nil && (best == nil || s.saving(from, o)/m.changes() > most) {
+			best, after, most = m, o, s.saving(from, o)/m.changes()
+		}
+	}
+	return best, after
+}
+
+// tryMove is the move, or the part of a divisible one that is needed; nil if it does not reach the goal.
+func (s *search) tryMove(from *outcome, m *move) (*move, *outcome) {
+	key := trial{from, m.key}
+	if saving, failed := s.failed[key]; failed && saving < s.goal.minSaving {
+		return nil, nil
+	}
+	part := *m
+	o := s.try(from, m.fixes)
+	if o == nil && m.divisible {
+		part.fixes = applicable(from.world, m.fixes)
+		o = s.try(from, part.fixes)
+	}
+	if o != nil {
+		s.note(o.Doubts)
+	}
+	if !s.reaches(from, m, o) {
+		if s.failed[key] = s.saving(from, o); s.failed[key] >= s.goal.minSaving {
+			s.failed[key] = 0 // it did not fail for its saving
+		}
+		return nil, nil
+	}
+	if m.divisible {
+		part.fixes, o = s.fewest(from, part.fixes, o)
+		part.fixes, o = s.withoutIdleParts(from, &part, o)
+	}
+	return &part, o
+}
+
+// try is nil where the fixes cannot be applied.
+func (s *search) try(from *outcome, fixes []*proposal) *outcome {
+	w, steps, ok := apply(from.world, fixes)
+	if !ok {
+		return nil
+	}
+	o := s.counted(w, scaledown.Forecast(&w.Overlay, from.Settlement, s.effort))
+	o.steps, s.bounded = steps, s.bounded || o.Bounded
 	return o
 }
-
-func settledSize(s *placement.Settlement) (sum placement.Size) {
-	for _, pool := range slices.Concat(s.Pools, s.Groups) {
-		sum = sum.Plus(pool.Settled)
-	}
-	return sum
-}
-
-func (s *search) saving(from, to *outcome) float64 { return s.measure(from.size) - s.measure(to.size) }
 
 // apply makes the very edits that a step prints. ok is false where one cannot be made.
 func apply(w world, fixes []*proposal) (_ world, all change.Steps, ok bool) {
@@ -123,9 +211,6 @@ func apply(w world, fixes []*proposal) (_ world, all change.Steps, ok bool) {
 				}
 			}
 		}
-		if f.setting != nil {
-			f.setting(&w.Known)
-		}
 		// Only the steps for a NodePool depend on earlier ones. The others share a pass over the pods.
 		if all, edits = append(all, steps...), append(edits, steps.Edits()...); ofPool || i == len(fixes)-1 {
 			var err error
@@ -138,71 +223,14 @@ func apply(w world, fixes []*proposal) (_ world, all change.Steps, ok bool) {
 	return w, all, true
 }
 
-// try is nil where the fixes cannot be applied.
-func (s *search) try(from *outcome, fixes []*proposal) (o *outcome) {
-	w, steps, ok := apply(from.world, fixes)
-	switch {
-	case !ok:
-		return nil
-	case s.large:
-		o = s.counted(w, from.Resume(&w.Cluster, w.Known))
-	default:
-		o = s.settle(w)
-	}
-	o.steps = steps
-	return o
-}
-
-func (s *search) exhausted() bool {
-	s.bounded = s.bounded || s.effort > s.limit
-	return s.effort > s.limit || s.err != nil
-}
-
-// anySaving is the smallest saving that is more than a rounding error.
-func (s *search) anySaving() float64 { return s.least / 100 }
-
-// saves reports whether an outcome, which may be nil, is worth a step.
-func (s *search) saves(from, o *outcome) bool {
-	return o.complete() && len(o.Pending) <= len(from.Pending) && s.saving(from, o) >= s.minStepSaving
-}
-
-// tryMove is the move, or the part of a divisible one that is needed; nil if it saves nothing.
-func (s *search) tryMove(from *outcome, m *move) (*move, *outcome) {
-	part := *m
-	o := s.try(from, m.fixes)
-	if o == nil && m.divisible {
-		part.fixes = applicable(from.world, m.fixes)
-		o = s.try(from, part.fixes)
-	}
-	if o != nil {
-		s.note(o.Doubts)
-		savesAnything := o.complete() && s.saving(from, o) >= s.anySaving()
-		s.tooSmall = s.tooSmall || (savesAnything && s.saving(from, o) < s.minStepSaving)
-	}
-	// A protection is not given up for a saving on other nodes, which would hang on the order in which Karpenter happens to act.
-	liftsProtection := m.risk.Rank() >= report.WeakerPDB.Rank()
-	if !s.saves(from, o) || (liftsProtection && !o.removesAny(m.nodes)) {
-		return nil, nil
-	}
-	if m.divisible {
-		part.fixes, o = s.fewest(from, part.fixes, o)
-	}
-	return &part, o
-}
-
-// best is the move that saves the most for each change among those of the least risk that save anything; nil where none does.
-func (s *search) best(from *outcome, moves []*move) (best *move, after *outcome) {
-	var most float64
-	for _, m := range moves {
-		cannotWin := best != nil && (m.risk != best.risk || m.worth/m.changes() <= most)
-		if cannotWin || s.exhausted() {
-			break
-		}
-		if m, o := s.tryMove(from, m); m != nil && s.saving(from, o)/m.changes() > most {
-			best, after, most = m, o, s.saving(from, o)/m.changes()
+// applicable leaves out each fix that conflicts with an earlier one.
+func applicable(w world, fixes []*proposal) (out []*proposal) {
+	for _, f := range fixes {
+		if next, _, ok := apply(w, []*proposal{f}); ok {
+			w, out = next, append(out, f)
 		}
 	}
-	return best, after
+	return out
 }
 
 func (s *search) note(doubts []placement.Doubt) {
@@ -211,122 +239,4 @@ func (s *search) note(doubts []placement.Doubt) {
 			s.doubts = append(s.doubts, d)
 		}
 	}
-}
-
-func (o *outcome) removesAny(nodes map[string]bool) bool {
-	for _, c := range o.Commands {
-		for _, n := range c.Removed {
-			if nodes[n.Name()] {
-				return true
-			}
-		}
-	}
-	return false
-}
-
-// step is fixes and where they lead, after the steps before.
-type step struct {
-	fixes []*proposal
-	*outcome
-}
-
-// run returns the steps, and the protections whose removal would save nothing more. It goes through the risks in turn until none has a
-// step. In a small cluster it returns to the least risk after each step.
-func (s *search) run() (steps []step, useless []*proposal) {
-	risks := report.Protection.Rank() + 1
-	at := s.start
-	moves, useless := s.moves(at)
-	for risk, fruitless := 0, 0; fruitless <= risks && !s.exhausted(); {
-		level := slices.DeleteFunc(slices.Clone(moves), func(m *move) bool { return m.risk.Rank() != risk })
-		manyMoves := s.large && len(level) > fewMoves
-		choose, joint := s.best, len(level) > 0 && (len(steps) >= maxSteps || manyMoves)
-		if joint {
-			choose = s.together
-		}
-		if fruitless == risks { // no risk has a step
-			choose, level, joint = s.deeper, moves, false
-		}
-		m, after := choose(at, level)
-		if m == nil && fruitless == risks {
-			m, after = s.explained(at, moves)
-		}
-		if m == nil {
-			risk, fruitless = (risk+1)%risks, fruitless+1
-			continue
-		}
-		steps, at = append(steps, step{m.fixes, after}), after
-		switch moves, useless = s.moves(at); {
-		case joint:
-			risk, fruitless = (risk+1)%risks, 1
-		case s.large:
-			fruitless = 0
-		default:
-			risk, fruitless = 0, 0
-		}
-	}
-	if s.bounded {
-		useless = nil
-	}
-	return s.tidy(steps), useless
-}
-
-// tidy drops the fixes that are not needed, gathers all lower requests in the first step that has any, and gives the steps that change
-// their own outcomes.
-func (s *search) tidy(steps []step) (out []step) {
-	needed := s.needed(steps)
-	lists, first := make([][]*proposal, len(steps)), -1
-	for i, st := range steps {
-		for _, f := range st.fixes {
-			switch {
-			case !needed[f]:
-			case s.sizingOf[f] == nil:
-				lists[i] = append(lists[i], f)
-			default:
-				if first < 0 {
-					first = i
-				}
-				lists[first] = append(lists[first], f)
-			}
-		}
-	}
-	var fixes []*proposal // those of a step that no longer saves anything alone join the next
-	at, same := s.start, true
-	for i, list := range lists {
-		o := steps[i].outcome
-		same = same && slices.Equal(list, steps[i].fixes)
-		if fixes = append(fixes, list...); len(list) == 0 {
-			continue
-		}
-		if !same {
-			o = s.try(at, fixes)
-		}
-		if s.saves(at, o) {
-			out, at, fixes = append(out, step{fixes, o}), o, nil
-		}
-	}
-	return out
-}
-
-// needed leaves out each fix without which the plan saves as much, the last first. In a large cluster that would take too long.
-func (s *search) needed(steps []step) map[*proposal]bool {
-	var kept []*proposal
-	for _, st := range steps {
-		kept = append(kept, st.fixes...)
-	}
-	all := len(kept)
-	affordable := func() bool { return !s.large && s.err == nil && s.effort < s.limit*3/2 }
-	for i := all - 1; i >= 0 && len(kept) > 1 && affordable(); i-- {
-		if last := steps[len(steps)-1]; len(last.fixes) == 1 && i == all-1 {
-			continue // it was chosen for what it adds
-		}
-		without := slices.Delete(slices.Clone(kept), i, i+1)
-		if o := s.try(s.start, without); o.complete() && s.saving(o, steps[len(steps)-1].outcome) < s.minStepSaving {
-			kept = without
-		}
-	}
-	out := map[*proposal]bool{}
-	for _, f := range kept {
-		out[f] = true
-	}
-	return out
 }

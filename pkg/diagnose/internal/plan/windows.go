@@ -5,15 +5,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 )
-
-func (x *fixer) openBudget(pool *karpenter.NodePool, reason karpenter.Reason) *proposal {
-	return x.budgetFix("budget "+string(reason), pool, func(w *world) (scaledown.FixOption, bool) {
-		return w.OpenBudget(w.Cluster.Pools[pool.Name], x.sizes[pool.Name], x.Windows, reason)
-	})
-}
 
 // checkWindows rejects a chosen schedule that no budget has.
 func checkWindows(pools map[string]*karpenter.NodePool, chosen []string) error {

@@ -34,6 +34,8 @@ type Autoscaler struct {
 	FlagsKnown bool
 	// Started is when the pod with these settings was created; zero without one.
 	Started time.Time
+	// args are those that Settings were parsed from, if FlagsKnown.
+	args []string
 	// stated are the flags that the user passed.
 	stated map[string]string
 	// Hosted: a cloud provider runs it, with defaults of its own.
@@ -68,7 +70,8 @@ func (c *Cluster) readAutoscaler() *Autoscaler {
 		}
 		args := append(append([]string{}, k.Container.Command...), k.Container.Args...)
 		s.FlagsKnown, s.Started = len(args) > 0, k.Created
-		s.Settings = autoscaler.ParseArgs(append(args, c.options.AutoscalerArgs...), version)
+		s.args = append(args, c.options.AutoscalerArgs...)
+		s.Settings = autoscaler.ParseArgs(s.args, version)
 		if s.FlagsKnown {
 			break
 		}

@@ -3,16 +3,20 @@ package scaledown
 import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
 // Reasons of the checks of scale-down fixes.
 const (
-	ReasonNodeNeeded   report.Reason = "NodeNeeded"   // the node stays without any blocker too
-	ReasonAllBlockers  report.Reason = "AllBlockers"  // the fix joins those of several blockers
-	ReasonTooManyFixes report.Reason = "TooManyFixes" // the command has used up its simulations
-	ReasonPlanStep     report.Reason = "PlanStep"     // the fix is a step of a plan
-	ReasonFreesNothing report.Reason = "FreesNothing" // the cluster settles at no lower cost after the fix
+	ReasonNodeNeeded   report.Reason = "NodeNeeded"       // the node stays without any blocker too
+	ReasonAllBlockers  report.Reason = "AllBlockers"      // the fix joins those of several blockers
+	ReasonTooManyFixes report.Reason = "TooManyFixes"     // the command has used up its simulations
+	ReasonPlanStep     report.Reason = "PlanStep"         // the fix is a step of a plan
+	ReasonPoolFromFile report.Reason = "NodePoolFromFile" // the fix is for a file, not for the cluster
+	ReasonRolloutHeld                = fix.RolloutHeld    // the edit of a template does not reach the pods
+	ReasonFreesNothing report.Reason = "FreesNothing"     // the cluster settles at no lower cost after the fix
 )
 
 // Blocks reports whether a finding keeps a node from being removed.
@@ -29,6 +33,12 @@ func Blocks(f check.Finding) bool {
 
 // Drifted reports whether the findings about a node say that Karpenter will replace it, whatever that saves.
 func Drifted(findings []check.Finding) bool { return check.Has(findings, report.DriftQueued) }
+
+// HasDrifted reports whether Karpenter has marked a node as drifted.
+func HasDrifted(c *Cluster, node string) bool {
+	n := c.NodeNamed(node)
+	return n != nil && n.State.NodeClaim != nil && n.State.NodeClaim.IsTrue(karpenter.ConditionDrifted)
+}
 
 // DriftReplaces reports whether a finding is about a drifted node of a pool in which several nodes, and a tenth of all, have drifted.
 func DriftReplaces(pool *report.PoolSummary, f check.Finding) bool {

@@ -75,21 +75,24 @@ type Cluster struct {
 	topology   *floor.Topology
 	bars       int // pairs of a pod and a node that Constrained tried
 	settlement *Settlement
-	effort     *int                                   // of all settlements, those of variants too
+	effort     *Effort                                // shared with the variants
 	volumes    map[[2]string]*corev1.PersistentVolume // by the namespace and name of the claim
 	overlay    *Overlay
+	fixer      *Fixer
 	turnovers  *turnovers
 	recovering map[*policyv1.PodDisruptionBudget]bool
 
 	// Of a variant: the cluster that it is made from, and whether its edits change scheduling.
 	base        *Cluster
 	rescheduled bool
+	// continues returns the forecast that a variant's own may start from. It is nil if there is none.
+	continues func() *Settlement
 }
 
 // Read takes a snapshot as it is at a moment. Objects that are missing leave a
 // gap when a rule asks for them, not here.
 func Read(s *snapshot.Snapshot, at time.Time, gaps *gap.Log, o Options) *Cluster {
-	c := &Cluster{options: o, Snap: s, At: at, Gaps: gaps, Zone: o.Zone, Ahead: o.Ahead, nodes: map[*disruption.Node]*Node{}, effort: new(int), turnovers: &turnovers{},
+	c := &Cluster{options: o, Snap: s, At: at, Gaps: gaps, Zone: o.Zone, Ahead: o.Ahead, nodes: map[*disruption.Node]*Node{}, effort: &Effort{}, turnovers: &turnovers{},
 		recovering: map[*policyv1.PodDisruptionBudget]bool{}}
 	if c.Ahead <= 0 {
 		c.Ahead = 24 * time.Hour

@@ -4,6 +4,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -45,4 +47,20 @@ func (n *Node) OnlyFinalizer(finalizer string) (report.Finding, bool) {
 // Deprecated: Use the findings of a report.
 func (n *Node) Blocks(pdb *policyv1.PodDisruptionBudget, pods []string, besides string) report.Finding {
 	return n.PDBFinding(pdb, pods, besides).Output()
+}
+
+// Aside discards gaps until restore is called.
+//
+// Deprecated: Use NoteIn.
+func (c *Cluster) Aside() (restore func()) {
+	gaps := c.Gaps
+	c.Gaps = &gap.Log{}
+	return func() { c.Gaps = gaps }
+}
+
+// SetKarpenterVariable returns the steps that set an environment variable of Karpenter's controller, or nil.
+//
+// Deprecated: Use the remedies of a report, which are checked.
+func (c *Cluster) SetKarpenterVariable(name, flag, value string) change.Steps {
+	return c.setKarpenterVariable(name, flag, value, check.Remedy{}).Steps
 }

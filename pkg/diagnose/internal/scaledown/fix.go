@@ -10,17 +10,21 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// FixOption is one way to lift a blocker or to end a need. The files fix_*.go list them for each blocker, best first: explain shows the
-// list, and plan searches among the entries that are Planned.
+// FixOption is one way to lift a blocker or to end a need. The table of blockers names the function that lists them, best first.
 type FixOption struct {
 	check.Remedy
 	// Target names the object, and Action says what is done to it, for a row of a plan.
 	Target, Action string
-	// Planned is false for advice, and for a change that only the workload's owner can judge, such as evicting a running Job.
+	// Planned marks a routine change. The search tries any other only once no routine change helps.
 	Planned bool
+	// CoversAll marks a setting that lifts the blocker for every workload.
+	CoversAll bool
+	// Rebuild returns the steps for another overlay. It is set if they index a list that other fixes change too.
+	Rebuild func(*Overlay) change.Steps
 }
 
 // Remedies are the fixes as a finding has them.
@@ -32,10 +36,7 @@ func Remedies(fixes ...FixOption) (out []check.Remedy) {
 }
 
 // Fixes lists the fixes for the cluster as it is.
-func Fixes(c *Cluster) *Overlay { return new(OverlayOf(c)) }
-
-// AddsReplica reports whether one of the steps scales a workload up.
-func AddsReplica(steps change.Steps) bool { return slices.ContainsFunc(steps.Edits(), Scales) }
+func Fixes(c *Cluster) *Overlay { return FixerOf(c).Overlay }
 
 // Scales reports whether an edit sets the replicas of a workload, directly or by the minimum of its HorizontalPodAutoscaler.
 func Scales(e change.Edit) bool {
@@ -66,9 +67,19 @@ func (o *Overlay) ExposesIrreplaceable(edits []change.Edit) bool {
 	})
 }
 
-// OnlyNodePools reports whether edits change nothing but NodePools.
-func OnlyNodePools(edits []change.Edit) bool {
-	return !slices.ContainsFunc(edits, func(e change.Edit) bool { return e.Kind != "NodePool" })
+// OnlySettings reports whether edits change nothing but NodePools and the autoscalers' own Deployments.
+func OnlySettings(c *Cluster, edits []change.Edit) bool {
+	return !slices.ContainsFunc(edits, func(e change.Edit) bool { return e.Kind != "NodePool" && !c.isAutoscaler(e.Object) })
+}
+
+func (c *Cluster) isAutoscaler(o change.Object) bool {
+	w := c.allWorkloads()[o]
+	if w == nil || w.Deployment == nil {
+		return false
+	}
+	_, isKarpenter := controllerContainer(w.Template.Labels, w.Template.Spec.Containers)
+	_, isClusterAutoscaler := autoscaler.IsController(w.Template.Labels, w.Template.Spec.Containers)
+	return isKarpenter || isClusterAutoscaler
 }
 
 // Riskier is the greater of two risks, either of which may be empty.

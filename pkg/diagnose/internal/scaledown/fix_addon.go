@@ -71,9 +71,13 @@ func (o *Overlay) TolerateSystemTaint(need *placement.Need) (fix FixOption, ok b
 	})
 	tolerations = append(tolerations, corev1.Toleration{Key: c.Key, Operator: corev1.TolerationOpExists})
 	name := WorkloadName(pod)
-	r := o.in.PatchTemplate(pod, change.Field(tolerations, "tolerations"), check.Remedy{Summary: fmt.Sprintf("Let %s tolerate the taint %s.", name, c.Key), Risk: report.Protection,
+	r := o.in.PatchTemplate(pod, change.Field(tolerations, "tolerations"), check.Remedy{Summary: fmt.Sprintf("Let %s tolerate the taint %s.", name, c.Key), Risk: report.Scheduling,
 		Cautions: report.Warn(report.CautionSideEffect, name+" then shares the nodes that are reserved with "+c.Key+".")})
 	return FixOption{Remedy: r, Target: name, Action: "tolerate " + c.Key, Planned: true}, len(r.Steps.Edits()) > 0
+}
+
+func (f *Fixer) tolerateSystemTaint(b Block) []FixOption {
+	return optional(f.TolerateSystemTaint(b.Group.Need))
 }
 
 const defaultTolerationSeconds = 300

@@ -8,6 +8,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -33,7 +34,7 @@ func (c *Cluster) AnnotatePods(all []PodAnnotation, r check.Remedy) check.Remedy
 	var commands []command
 	pods := map[command][]string{}
 	var sources change.Steps
-	var restarted, unreached []string
+	var restarted, held, unreached []string
 	injected := false
 	for _, a := range all {
 		w, _ := c.workloadOf(a.Pod)
@@ -46,10 +47,14 @@ func (c *Cluster) AnnotatePods(all []PodAnnotation, r check.Remedy) check.Remedy
 			injected = true
 		case !ControllerOf(a.Pod).Exists(), w.Template != nil && w.Template.Annotations[a.Key] == a.Value:
 		case rollsOut(w):
-			if patch := annotateTemplate(w.Object, a); !slices.ContainsFunc(sources, func(s change.Step) bool { return patch.Equal(change.Steps{s}) }) {
-				sources, restarted = sources.Then(patch), append(restarted, w.String())
+			if patch := fix.AnnotateTemplate(w, a.Key, a.Value); !slices.ContainsFunc(sources, func(s change.Step) bool { return patch.Equal(change.Steps{s}) }) {
+				if sources = sources.Then(patch); fix.ReachesPods(w, nil) {
+					restarted = append(restarted, w.String())
+				} else {
+					held = append(held, w.String())
+				}
 			}
-			if c.managerOf(w.Object).Known() && (w.Meta == nil || w.ReplacesAllPods()) {
+			if c.managerOf(w.Object).Known() && fix.ReachesPods(w, nil) {
 				continue // the rollout from the changed source replaces the pod
 			}
 		default:
@@ -68,6 +73,9 @@ func (c *Cluster) AnnotatePods(all []PodAnnotation, r check.Remedy) check.Remedy
 	if len(restarted) > 0 {
 		r.Warn(report.CautionRestart, "Changing the template restarts the pods of "+Some(distinct(restarted))+".")
 	}
+	if len(held) > 0 {
+		r.Warn(report.CautionPrecondition, "The rollout of "+Some(distinct(held))+" is paused or manual, so a replacement pod may not get this change.")
+	}
 	if injected {
 		r.Warn(report.CautionPrecondition, "A webhook most likely adds this annotation, because the pods of several workloads have it and their templates do not. New pods get it again until you change that webhook.")
 	}
@@ -75,14 +83,6 @@ func (c *Cluster) AnnotatePods(all []PodAnnotation, r check.Remedy) check.Remedy
 		r.Warn(report.CautionPrecondition, "New pods of "+Some(distinct(unreached))+" do not get this change unless you also edit its pod template.")
 	}
 	return r
-}
-
-func annotateTemplate(o change.Object, a PodAnnotation) change.Steps {
-	var value any
-	if a.Value != "" {
-		value = a.Value
-	}
-	return change.MergePatch(o, change.Field(value, "spec", "template", "metadata", "annotations", a.Key))
 }
 
 func distinct(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }

@@ -115,3 +115,25 @@ func (o *Overlay) AllowTwo(pool *karpenter.NodePool, nodes int, at time.Time) (f
 	return poolFix(pool.Name, "budget of 2 for Underutilized", check.Remedy{Summary: "Allow 2 disruptions at a time to enable multi-node consolidation.",
 		Steps: steps}), len(steps) > 0
 }
+
+func (f *Fixer) openBudget(b Block) []FixOption {
+	return f.budgetFix(func(o *Overlay) (FixOption, bool) {
+		return o.OpenBudget(o.Cluster.Pools[b.Pool.Name], f.Sizes[b.Pool.Name], f.Windows, karpenter.Reason(b.Key))
+	})
+}
+
+func (f *Fixer) allowTwo(b Block) []FixOption {
+	return f.budgetFix(func(o *Overlay) (FixOption, bool) {
+		return o.AllowTwo(o.Cluster.Pools[b.Pool.Name], f.Sizes[b.Pool.Name], o.Known.BudgetTime(b.Pool.Name))
+	})
+}
+
+// budgetFix can be built again, because an earlier fix may have changed the list of budgets that its patch indexes.
+func (f *Fixer) budgetFix(build func(*Overlay) (FixOption, bool)) []FixOption {
+	fix, ok := build(f.Overlay)
+	fix.Rebuild = func(o *Overlay) change.Steps {
+		again, _ := build(o)
+		return again.Steps
+	}
+	return optional(fix, ok)
+}

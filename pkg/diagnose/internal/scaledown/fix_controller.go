@@ -9,6 +9,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/internal/support"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -25,15 +26,15 @@ func (c *Cluster) KarpenterDeployment() (*appsv1.Deployment, corev1.Container) {
 	return nil, corev1.Container{}
 }
 
-// SetKarpenterVariable sets an environment variable of Karpenter's controller. It is nil where the Deployment was not read, or where a
-// flag or a reference decides the setting.
-func (c *Cluster) SetKarpenterVariable(name, flag, value string) change.Steps {
+// setKarpenterVariable completes a remedy that sets an environment variable of Karpenter's controller. It stays advice where the
+// Deployment was not read, or where a flag or a reference decides the setting.
+func (c *Cluster) setKarpenterVariable(name, flag, value string, r check.Remedy) check.Remedy {
 	d, container := c.KarpenterDeployment()
 	if d == nil || setIndirectly(container, name, flag) {
-		return nil
+		return r
 	}
-	return change.StrategicPatch(change.Object{APIVersion: "apps/v1", Kind: "Deployment", Namespace: d.Namespace, Name: d.Name},
-		change.Field([]any{map[string]any{"name": container.Name, "env": []corev1.EnvVar{{Name: name, Value: value}}}}, "spec", "template", "spec", "containers"))
+	patch := change.Field([]any{map[string]any{"name": container.Name, "env": []corev1.EnvVar{{Name: name, Value: value}}}}, "containers")
+	return c.editTemplate(c.deployment(d), fix.PodSpecPatch(patch), r)
 }
 
 // GatesWith is the controller's FEATURE_GATES with one more gate enabled.
@@ -50,9 +51,9 @@ func (o *Overlay) EnableSpotToSpot() FixOption {
 	if !settable {
 		return FixOption{Remedy: check.NoChange("The node stays: " + ProviderOf(o.in, support.Karpenter).Name + " has no setting for " + gate + ".")}
 	}
-	return settingFix("enable "+gate, check.Remedy{Summary: check.Sentence(how) + ".",
-		Steps:    o.in.SetKarpenterVariable("FEATURE_GATES", "feature-gates", o.in.GatesWith(gate)),
-		Cautions: report.Warn(report.CautionSideEffect, "This affects every NodePool, and cheaper spot types may be interrupted more often.")})
+	return settingFix("enable "+gate, o.in.setKarpenterVariable("FEATURE_GATES", "feature-gates", o.in.GatesWith(gate), check.Remedy{
+		Summary:  check.Sentence(how) + ".",
+		Cautions: report.Warn(report.CautionSideEffect, "This affects every NodePool, and cheaper spot types may be interrupted more often.")}))
 }
 
 // IgnorePreferences stops Karpenter from treating preferences as required. It is advice where no command can.
@@ -61,14 +62,17 @@ func (o *Overlay) IgnorePreferences() FixOption {
 	if !settable || o.Known.IgnorePreferences {
 		return FixOption{Remedy: check.Remedy{Summary: "Remove the preferred affinity or ScheduleAnyway spread from the workload, if its replicas can share a node or a zone."}}
 	}
-	return settingFix("PREFERENCE_POLICY=Ignore", check.Remedy{Summary: check.Sentence(how) + ", so that preferred affinities and ScheduleAnyway spreads keep no node.",
-		Steps:    o.in.SetKarpenterVariable("PREFERENCE_POLICY", "preference-policy", "Ignore"),
-		Cautions: report.Warn(report.CautionAvailability, "The setting affects every workload: replicas may then share a node or a zone.")})
+	return settingFix("PREFERENCE_POLICY=Ignore", o.in.setKarpenterVariable("PREFERENCE_POLICY", "preference-policy", "Ignore", check.Remedy{
+		Summary:  check.Sentence(how) + ", so that preferred affinities and ScheduleAnyway spreads keep no node.",
+		Cautions: report.Warn(report.CautionAvailability, "The setting affects every workload: replicas may then share a node or a zone.")}))
 }
+
+func (f *Fixer) enableSpotToSpot(Block) []FixOption  { return []FixOption{f.EnableSpotToSpot()} }
+func (f *Fixer) ignorePreferences(Block) []FixOption { return []FixOption{f.IgnorePreferences()} }
 
 func settingFix(action string, r check.Remedy) FixOption {
 	r.Risk = report.ClusterSetting
-	return FixOption{Remedy: r, Target: "Karpenter", Action: action, Planned: len(r.Steps) > 0}
+	return FixOption{Remedy: r, Target: "Karpenter", Action: action, Planned: len(r.Steps) > 0, CoversAll: true}
 }
 
 // setIndirectly reports whether a flag or a reference may decide a setting in place of its variable's value.

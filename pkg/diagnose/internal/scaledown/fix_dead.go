@@ -37,6 +37,8 @@ func (o *Overlay) DeleteDead(n *disruption.Node) (fix FixOption, ok bool) {
 		Cautions: report.Warn(report.CautionDataLoss, "The instance of "+n.Node.Name+" is terminated, with its logs and local data.")}}, true
 }
 
+func (f *Fixer) deleteDead(b Block) []FixOption { return optional(f.DeleteDead(b.Node)) }
+
 // deadState is empty for a node that may still work.
 func (o *Overlay) deadState(n *disruption.Node) string {
 	for _, c := range n.Node.Status.Conditions {

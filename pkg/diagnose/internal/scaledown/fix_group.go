@@ -11,40 +11,11 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 	"github.com/noderes/kubectl-noderes/pkg/report"
-	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
-
-// SetAutoscalerFlag appends a flag to Cluster Autoscaler's Deployment: the last one counts, and a bundle does not have every argument
-// to find an index by. It is nil where the Deployment was not read or has no flags of its own.
-func SetAutoscalerFlag(c *Cluster, flag string, was, value any) change.Steps {
-	all := c.allWorkloads()
-	for _, o := range slices.SortedFunc(maps.Keys(all), func(a, b change.Object) int { return strings.Compare(a.String(), b.String()) }) {
-		w := all[o]
-		if w.Kind != workload.Deployment.Kind || w.Template == nil || facts.WrittenBy(w.Meta) != nil {
-			continue
-		}
-		i, is := autoscaler.IsController(w.Template.Labels, w.Template.Spec.Containers)
-		if !is {
-			continue
-		}
-		field, words := "args", w.Template.Spec.Containers[i].Args
-		if len(words) == 0 {
-			field, words = "command", w.Template.Spec.Containers[i].Command
-		}
-		if len(words) > 0 && strings.HasPrefix(words[len(words)-1], "--") { // not a script
-			set := func(to any) change.Steps {
-				return change.JSONPatch(w.Object, change.Op{Op: "add", Path: fmt.Sprintf("/spec/template/spec/containers/%d/%s/-", i, field), Value: fmt.Sprintf("--%s=%v", flag, to)})
-			}
-			return set(value).UndoneBy(set(was))
-		}
-	}
-	return nil
-}
 
 // SourceOf describes where a managed object is edited. It is empty if a kubectl command lasts.
 func SourceOf(c *Cluster, o change.Object) string { return c.managerOf(o).Source(o.String()) }

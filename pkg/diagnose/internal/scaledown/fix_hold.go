@@ -64,6 +64,8 @@ func (o *Overlay) Release(held, all []placement.Hold) FixOption {
 	return out
 }
 
+func (f *Fixer) release(b Block) []FixOption { return []FixOption{f.Release(b.Holds, b.Group.Holds)} }
+
 // Lookalike reports whether a controller that was not found only has the kind of a built-in one, as a Job of Volcano does. It may well exist.
 func Lookalike(controller *metav1.OwnerReference) bool {
 	return !slices.Contains([]string{"v1", "apps/v1", "batch/v1"}, controller.APIVersion)
@@ -154,7 +156,7 @@ func allowEviction(pod *corev1.Pod, cautions report.Cautions) holdFix {
 // createPDB allows one pod of a kube-system workload to be unavailable. Without the workload's selector it goes by one of the pod's
 // labels, and is not planned. It has the workload's name, because two PodDisruptionBudgets on one pod would block its eviction.
 func (o *Overlay) createPDB(pod *corev1.Pod) (fix FixOption, ok bool) {
-	fix = FixOption{Action: "create a PDB", Remedy: check.Remedy{Summary: fmt.Sprintf("Create a PodDisruptionBudget for pod %s.", PodName(pod)), Risk: report.WeakerPDB}}
+	fix = FixOption{Action: "create a PDB", Remedy: check.Remedy{Summary: fmt.Sprintf("Create a PodDisruptionBudget for pod %s.", PodName(pod)), Risk: report.NewPDB}}
 	w, _ := o.in.workloadOf(pod)
 	key, value, labelled := Telling(pod.Labels)
 	selector, name := map[string]string{key: value}, w.Name

@@ -50,6 +50,25 @@ func (o *Overlay) PDBFixes(pdb *policyv1.PodDisruptionBudget, held []*corev1.Pod
 	return append(fixes, o.releaseUnready(pdb, held)...)
 }
 
+// relaxPDB knows that Cluster Autoscaler reads only disruptionsAllowed, also for a pod that is not ready. A drain does not.
+func (f *Fixer) relaxPDB(b Block) []FixOption {
+	if len(b.PDBs) == 0 {
+		return nil
+	}
+	return f.PDBFixes(b.PDBs[0], b.Pods, b.Group == nil || b.Node.Node.Spec.Unschedulable)
+}
+
+func (f *Fixer) dropDuplicatePDBs(b Block) []FixOption {
+	var ofPods [][]*policyv1.PodDisruptionBudget
+	for _, pod := range b.Pods {
+		ofPods = append(ofPods, f.Cluster.PDBs.Matching(pod))
+	}
+	if len(ofPods) == 0 {
+		return nil
+	}
+	return f.DropDuplicates(ofPods...)
+}
+
 // editable reports whether a plan may change the budget: it has no owner, and its pods are replicas.
 func (o *Overlay) editable(pdb *policyv1.PodDisruptionBudget, selected []*corev1.Pod) bool {
 	if len(pdb.OwnerReferences) > 0 || len(selected) == 0 {
@@ -156,7 +175,7 @@ func (o *Overlay) evictUnready(pdb *policyv1.PodDisruptionBudget, held []*corev1
 		return []FixOption{{Remedy: check.Remedy{Summary: fmt.Sprintf("Delete %s (not ready). A PodDisruptionBudget blocks eviction, not deletion.", Some(names)),
 			Steps: deletions, Risk: report.WeakerPDB, Cautions: report.Warn(report.CautionDataLoss, "A pod without a controller is not recreated.")}}}
 	}
-	return []FixOption{{Remedy: check.Remedy{Summary: "Set unhealthyPodEvictionPolicy: AlwaysAllow to allow eviction of unready pods: " + Some(names) + ".",
+	return []FixOption{{Target: "PDB " + pdb.Namespace + "/" + pdb.Name, Action: "evict unready pods", Remedy: check.Remedy{Summary: "Set unhealthyPodEvictionPolicy: AlwaysAllow to allow eviction of unready pods: " + Some(names) + ".",
 		Steps: change.MergePatch(PDBObject(pdb), change.Field(policyv1.AlwaysAllow, "spec", "unhealthyPodEvictionPolicy")),
 		Risk:  report.WeakerPDB, Effect: "these pods no longer block the node"}}}
 }

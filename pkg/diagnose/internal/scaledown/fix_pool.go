@@ -7,9 +7,11 @@ import (
 	"strconv"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -24,8 +26,9 @@ func poolFix(pool, action string, r check.Remedy) FixOption {
 	return FixOption{Remedy: r, Target: "NodePool " + pool, Action: action, Planned: true}
 }
 
-// ConsolidateUnderutilized replaces the policy WhenEmpty or Balanced.
-func ConsolidateUnderutilized(pool *karpenter.NodePool) FixOption {
+// consolidateUnderutilized replaces the policy WhenEmpty or Balanced.
+func (*Fixer) consolidateUnderutilized(b Block) []FixOption {
+	pool := b.Pool
 	r := check.Remedy{Summary: "Set consolidationPolicy: WhenEmptyOrUnderutilized, so that nodes with pods can be consolidated.",
 		Steps:    setInPool(pool.Name, karpenter.WhenEmptyOrUnderutilized, "disruption", "consolidationPolicy"),
 		Effect:   "nodes with pods become consolidation candidates; their removal then depends on free capacity and prices",
@@ -34,29 +37,78 @@ func ConsolidateUnderutilized(pool *karpenter.NodePool) FixOption {
 		r.Summary, r.Effect = "Set consolidationPolicy: WhenEmptyOrUnderutilized, which ignores disruption cost.", ""
 		r.Cautions = report.Warn(report.CautionRestart, "Karpenter then moves pods for any saving, however small.")
 	}
-	return poolFix(pool.Name, string(karpenter.WhenEmptyOrUnderutilized), r)
+	return []FixOption{poolFix(pool.Name, string(karpenter.WhenEmptyOrUnderutilized), r)}
 }
 
-// EnableConsolidation replaces consolidateAfter: Never.
-func EnableConsolidation(pool *karpenter.NodePool) FixOption {
-	return poolFix(pool.Name, "consolidateAfter 5m, not Never", check.Remedy{
+// enableConsolidation replaces consolidateAfter: Never.
+func (*Fixer) enableConsolidation(b Block) []FixOption {
+	return []FixOption{poolFix(b.Pool.Name, "consolidateAfter 5m, not Never", check.Remedy{
 		Summary:  "Set consolidateAfter to a duration, such as 5m.",
-		Steps:    setInPool(pool.Name, "5m", "disruption", "consolidateAfter"),
+		Steps:    setInPool(b.Pool.Name, "5m", "disruption", "consolidateAfter"),
 		Effect:   "each node's timer then starts at its last pod event; drift, expiration and repair are not affected",
 		Cautions: report.Warn(report.CautionRestart, "Every node without a pod event for that long becomes a candidate immediately, subject to disruption budgets and other blockers."),
-	})
+	})}
 }
 
-// RaiseLimits sets higher limits, under which a replacement can be launched.
-func RaiseLimits(pool *karpenter.NodePool, limits corev1.ResourceList) FixOption {
+// raiseLimit makes room for a node of the blocked one's size: a limit counts the capacity of nodes, not the requests of pods. A node
+// that is being replaced no longer counts, so a limit that its own NodePool exceeds only has to cover what that has.
+func (f *Fixer) raiseLimit(b Block) []FixOption {
+	pool, limits := b.Pool, corev1.ResourceList{}
+	for name, limit := range pool.Spec.Limits {
+		used := f.Used(pool, name)
+		exceeded, named := used.Cmp(limit) > 0, string(name) == b.Key
+		if (exceeded || named) && (!exceeded || pool != f.poolOf(b.Node)) {
+			used.Add(CapacityOf(b.Node, name))
+		}
+		if exceeded || named {
+			limits[name] = used
+		}
+	}
 	var fields, values []string
 	for _, name := range slices.Sorted(maps.Keys(limits)) {
 		fields, values = append(fields, "limits."+string(name)), append(values, new(limits[name]).String())
 	}
 	field, value := check.Join(fields), check.Join(values)
-	return poolFix(pool.Name, "raise "+field+" to "+value, check.Remedy{Summary: fmt.Sprintf("Raise spec.%s of NodePool %s to %s or more, so that Karpenter can launch a replacement node.", field, pool.Name, value),
+	return []FixOption{poolFix(pool.Name, "raise "+field+" to "+value, check.Remedy{Summary: fmt.Sprintf("Raise spec.%s of NodePool %s to %s or more, so that Karpenter can launch a replacement node.", field, pool.Name, value),
 		Steps: setInPool(pool.Name, limits, "limits"), Effect: "the limit then allows a replacement node",
-		Cautions: report.Warn(report.CautionSideEffect, fmt.Sprintf("NodePool %s can then grow to the new limit.", pool.Name))})
+		Cautions: report.Warn(report.CautionSideEffect, fmt.Sprintf("NodePool %s can then grow to the new limit.", pool.Name))})}
+}
+
+// Used is the capacity that counts for a limit of a NodePool: that of its nodes which are not being deleted.
+func (f *Fixer) Used(pool *karpenter.NodePool, name corev1.ResourceName) resource.Quantity {
+	key := [2]string{pool.Name, string(name)}
+	sum, known := f.used[key]
+	if !known {
+		for _, n := range f.Cluster.Nodes {
+			if of, _ := n.NodePool(); of == pool.Name && !n.MarkedForDeletion() {
+				sum.Add(CapacityOf(n, name))
+			}
+		}
+		f.used[key] = sum
+	}
+	return sum.DeepCopy()
+}
+
+// CapacityOf is what a node counts for a limit of its NodePool.
+func CapacityOf(n *disruption.Node, name corev1.ResourceName) resource.Quantity {
+	switch {
+	case name == "nodes":
+		return *resource.NewQuantity(1, resource.DecimalSI)
+	case n.Node == nil:
+		return n.NodeClaim.Status.Capacity[name]
+	}
+	return n.Node.Status.Capacity[name]
+}
+
+// allowCheaperType has a fix if a requirement of the NodePool excludes a cheaper replacement.
+func (f *Fixer) allowCheaperType(b Block) []FixOption {
+	if len(b.Pool.Spec.Template.Spec.Requirements) == 0 {
+		return nil
+	}
+	if excluded := f.simulator().Excluding(b.Node); excluded != nil {
+		return optional(AllowCheaperType(b.Pool, excluded))
+	}
+	return nil
 }
 
 // AllowCheaperType widens the requirement that excludes a cheaper replacement. ok is false for an operator that cannot be widened.

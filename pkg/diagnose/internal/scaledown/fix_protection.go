@@ -57,6 +57,8 @@ func (o *Overlay) UnprotectPods(pods []*corev1.Pod) []FixOption {
 	return append([]FixOption{{Remedy: r, Target: WorkloadName(controlled[0]), Action: "remove do-not-disrupt", Planned: o.allReplaceable(pods)}}, manual...)
 }
 
+func (f *Fixer) unprotectPods(b Block) []FixOption { return f.UnprotectPods(b.Pods) }
+
 func (o *Overlay) allReplaceable(pods []*corev1.Pod) bool {
 	return !slices.ContainsFunc(pods, func(pod *corev1.Pod) bool { return !o.replaceable(pod) })
 }
@@ -86,9 +88,10 @@ func (o *Overlay) UnprotectNode(n *disruption.Node) []FixOption {
 		Cautions: report.Warn(report.CautionRestart, "The template hash changes, so every node in the NodePool drifts (NodePoolDrifted).")}}}
 }
 
-// EnableScaleDown removes Cluster Autoscaler's annotation from a node.
-func EnableScaleDown(node string) FixOption {
-	return unannotateNode(change.Node(node), autoscaler.ScaleDownDisabled, "remove scale-down-disabled", "the blocker clears at the next scan")
+func (f *Fixer) unprotectNode(b Block) []FixOption { return f.UnprotectNode(b.Node) }
+
+func (*Fixer) enableScaleDown(b Block) []FixOption {
+	return []FixOption{unannotateNode(change.Node(b.Node.Name()), autoscaler.ScaleDownDisabled, "remove scale-down-disabled", "the blocker clears at the next scan")}
 }
 
 func unannotateNode(o change.Object, key, action, effect string) FixOption {

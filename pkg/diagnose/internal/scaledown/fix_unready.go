@@ -1,6 +1,8 @@
 package scaledown
 
 import (
+	"strings"
+
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 
@@ -25,7 +27,7 @@ func (o *Overlay) releaseUnready(pdb *policyv1.PodDisruptionBudget, held []*core
 		}
 		names, qualified = append(names, pod.Name), append(qualified, PodName(pod))
 	}
-	return []FixOption{{Remedy: check.Remedy{Summary: "Let Cluster Autoscaler evict " + Some(qualified) + " (not ready).",
+	return []FixOption{{Target: "Pod " + strings.Join(qualified, ","), Action: "safe-to-evict=true", Remedy: check.Remedy{Summary: "Let Cluster Autoscaler evict " + Some(qualified) + " (not ready).",
 		Steps: change.AnnotatePods(pdb.Namespace, names, autoscaler.SafeToEvict, "true"), Risk: report.PodsMove, Effect: "the PodDisruptionBudget still protects ready pods",
 		Cautions: report.Warn(report.CautionSideEffect, "An evicted pod loses its local data, and blocks its next node until it is ready.")}}}
 }

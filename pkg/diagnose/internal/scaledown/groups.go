@@ -23,10 +23,9 @@ type Groups struct {
 	// It is empty if there are too many to match.
 	All []placement.NodeGroup
 
-	common     placement.NodeGroup // what they share
-	of         map[*autoscaler.Group]*placement.NodeGroup
-	simulated  *placement.Autoscaler
-	settlement *placement.Settlement
+	common    placement.NodeGroup // what they share
+	of        map[*autoscaler.Group]*placement.NodeGroup
+	simulated *placement.Autoscaler
 }
 
 // Unmatched names the simulated group of the nodes that are in one of several groups. It may lose as many nodes as those groups together.
@@ -105,14 +104,6 @@ func (g *Groups) Known() placement.Known {
 
 // Of returns the simulated form of a group, or nil if there are too many groups to match.
 func (g *Groups) Of(group *autoscaler.Group) *placement.NodeGroup { return g.of[group] }
-
-// Settlement is where the groups end up if nobody acts. It is simulated once.
-func (g *Groups) Settlement() *placement.Settlement {
-	if g.settlement == nil {
-		g.settlement = g.in.Planner().With(&g.in.Karpenter, g.Known()).SettleWithin(maxSettlements * g.in.effortLimit())
-	}
-	return g.settlement
-}
 
 // Verdict is what the Cluster Autoscaler does with the node as its only candidate.
 func (a *Membership) Verdict() *placement.GroupVerdict {
@@ -235,4 +226,24 @@ func HeldByHiddenFlag(c *Cluster, v *placement.GroupVerdict) *corev1.Pod {
 		}
 	}
 	return nil
+}
+
+// PoolOf is the name of a node's NodePool or node group in a forecast, or "".
+func PoolOf(c *Cluster, node string) string {
+	n := c.NodeNamed(node)
+	if n == nil {
+		return ""
+	}
+	if c.Managed(node) {
+		pool, _ := n.State.NodePool()
+		return pool
+	}
+	a := n.Autoscaled()
+	if a == nil || a.Belongs == report.Possible {
+		return ""
+	}
+	if g := GroupsOf(c).Of(a.Group); g != nil {
+		return g.Name
+	}
+	return Unmatched
 }

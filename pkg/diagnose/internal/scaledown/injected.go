@@ -196,5 +196,5 @@ func (o *Overlay) ReleaseInjected(by *Injector) FixOption {
 	}
 	r.Steps = r.Steps.Then(change.SetByHand(by.place, fmt.Sprintf("%s[%q]", by.setting, autoscaler.SafeLocalVolumes), "", value))
 	r.Warn(report.CautionSideEffect, "The injector gives this list to every new pod, also of a Job, and replaces a list that the pod has itself.")
-	return FixOption{Remedy: r, Target: by.Name + " injector", Action: "evict with its " + check.Plural(len(volumes), "emptyDir"), Planned: true}
+	return FixOption{Remedy: r, Target: by.Name + " injector", Action: "evict with its " + check.Plural(len(volumes), "emptyDir"), Planned: true, CoversAll: true}
 }

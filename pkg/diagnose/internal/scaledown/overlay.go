@@ -16,7 +16,9 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -38,6 +40,8 @@ type Overlay struct {
 	inNamespace map[string][]*corev1.Pod
 	// controller is Karpenter's Deployment, if it was edited.
 	controller *appsv1.Deployment
+	// autoscaler is Cluster Autoscaler, if its flags were edited.
+	autoscaler *Autoscaler
 	// others are the edits of objects that the simulator does not read.
 	others []change.Edit
 	// pdbsEdited: PDBs is a copy that Cluster.PDBs does not index yet.
@@ -57,13 +61,14 @@ func OverlayOf(c *Cluster) Overlay {
 	return *c.overlay
 }
 
-// With returns the overlay once the edits are applied and Kubernetes' controllers have reacted: pods follow their template and
-// PodDisruptionBudgets are counted again. The pods stay on their nodes, and new replicas are taken to become ready.
+// With returns the overlay once the edits are applied and Kubernetes' controllers have reacted: pods follow their template if its
+// rollout reaches them, and PodDisruptionBudgets are counted again. The pods stay on their nodes, and new replicas are taken to become ready.
 func (o Overlay) With(edits []change.Edit) (Overlay, error) {
 	ofPods := map[change.Object][]change.Edit{} // by pod, or by the workload of the pods
 	for _, e := range edits {
 		var err error
 		template, ofTemplate := templateEdit(e)
+		flag := fix.AppendedArgument(e)
 		switch replicas, scales := e.Replicas(); {
 		case e.Kind == "Pod":
 			ofPods[e.Object] = append(ofPods[e.Object], e)
@@ -71,6 +76,9 @@ func (o Overlay) With(edits []change.Edit) (Overlay, error) {
 			o.scaleUp(e.Object, replicas)
 		case e.Kind == hpaKind:
 			err = o.editHPA(e)
+		case (ofTemplate || flag != "") && !fix.ReachesPods(o.in.allWorkloads()[e.Object], edits):
+		case flag != "":
+			o.addFlag(e.Object, flag)
 		case ofTemplate: // only its pods matter, so the workload need not have been read
 			if ofPods[e.Object] = append(ofPods[e.Object], template); editsSpec(template) {
 				o.Rolled = append(slices.Clip(o.Rolled), e.Object)
@@ -237,6 +245,16 @@ func (o *Overlay) editController(e change.Edit) (err error) {
 		o.settings().readSettings(&o.Known)
 	}
 	return err
+}
+
+// addFlag takes Cluster Autoscaler's settings from its Deployment, if that is the workload which got another argument.
+func (o *Overlay) addFlag(target change.Object, flag string) {
+	if w, _, _ := o.in.autoscalerDeployment(); w != nil && w.Object == target {
+		edited := *cmp.Or(o.autoscaler, o.in.Autoscaler())
+		edited.args = append(slices.Clip(edited.args), flag)
+		edited.Settings = autoscaler.ParseArgs(edited.args, edited.Settings.Version)
+		o.autoscaler = &edited
+	}
 }
 
 // settings is the cluster with the edited Deployment as Karpenter's only controller.

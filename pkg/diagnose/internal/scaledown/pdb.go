@@ -58,8 +58,11 @@ func (n *Node) PDBFinding(pdb *policyv1.PodDisruptionBudget, pods []string, besi
 		passing.Wait(&f, "Wait: its pods are being replaced, and it allows an eviction once the new ones are Ready.")
 		return f
 	}
-	// Cluster Autoscaler reads only disruptionsAllowed, also for a pod that is not ready.
-	f.Remedies = Remedies(Fixes(n.in).PDBFixes(pdb, held, n.Considered() == nil || n.State.Node.Spec.Unschedulable)...)
+	block := Block{Check: Check(disruption.CheckPDB), Node: n.State, Pods: held, PDBs: []*policyv1.PodDisruptionBudget{pdb}}
+	if m := n.Considered(); m != nil {
+		block.Group = m.Verdict()
+	}
+	f.Remedies = FixerOf(n.in).Remedies(block)
 	if len(f.Remedies) == 0 {
 		f.Remedies = []check.Remedy{{Summary: "Find out why the other selected pods are unhealthy. The PodDisruptionBudget allows an eviction once they are ready.",
 			Steps: change.Describe(PDBObject(pdb))}}

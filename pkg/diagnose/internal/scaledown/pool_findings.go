@@ -20,20 +20,3 @@ func CoveredByNeed(lead, f check.Finding) bool {
 func HoldsForWholePool(f check.Finding) bool {
 	return f.Reason == "ExcludedByRequirement" || f.Code == report.CAMinSize
 }
-
-// BlockerHeadline is the format of a pool's headline for a blocker, with %s for the number of nodes. It is empty if there is none.
-func BlockerHeadline(code report.Code) string { return blockerHeadlines[code] }
-
-var blockerHeadlines = map[report.Code]string{
-	report.PDBBlocks:                   "PodDisruptionBudgets block %s",
-	report.SeveralPDBs:                 "overlapping PodDisruptionBudgets block %s",
-	report.PodDoNotDisrupt:             "karpenter.sh/do-not-disrupt on pods blocks %s",
-	report.NodeDoNotDisrupt:            "karpenter.sh/do-not-disrupt is set on %s",
-	report.ConsolidateAfterRunning:     "consolidateAfter has not elapsed on %s",
-	report.DestinationConsolidateAfter: "consolidateAfter of other nodes blocks %s",
-	report.CAPodNotSafeToEvict:         "safe-to-evict annotations on pods block %s",
-	report.CAPodWithoutController:      "pods without a known controller block %s",
-	report.CASystemPodWithoutPDB:       "kube-system pods without a PodDisruptionBudget block %s",
-	report.CALocalStorage:              "pods with local storage block %s",
-	report.PodsFitNowhere:              "spec.limits prevents the replacement of %s",
-}

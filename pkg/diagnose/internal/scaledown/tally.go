@@ -90,7 +90,7 @@ func (t *Tally) Summary() (out *report.PoolSummary, blocking []Blocking) {
 		return cmp.Or(b.Nodes-a.Nodes, severity(a.Code)-severity(b.Code), cmp.Compare(a.Name, b.Name))
 	})
 	for _, b := range blocking {
-		out.Causes = append(out.Causes, report.PoolCause{Code: b.Code, Summary: b.Name, Nodes: b.Nodes, Needed: b.Nodes - b.Freeable})
+		out.Causes = append(out.Causes, report.PoolCause{Code: b.Code, Summary: b.Name, Nodes: b.Nodes, Needed: b.Nodes - b.Freeable, Object: b.Object})
 	}
 	for cause, nodes := range t.others {
 		cause.Nodes = nodes

@@ -38,16 +38,17 @@ func (c *Cluster) After(edits []change.Edit) (*Cluster, error) {
 func (c *Cluster) With(o Overlay) *Cluster {
 	o.others = nil
 	after := c.variant(&o)
-	after.rescheduled, after.effort = true, new(int)
+	after.rescheduled, after.effort = true, &Effort{}
 	return after
 }
 
 func (c *Cluster) variant(o *Overlay) *Cluster {
 	after := *c
 	after.Gaps, after.base, after.nodes, after.overlay = &gap.Log{}, c, map[*disruption.Node]*Node{}, o
-	after.planner, after.settlement, after.topology, after.groups, after.bars = nil, nil, nil, nil, 0
+	after.planner, after.settlement, after.topology, after.groups, after.fixer, after.bars = nil, nil, nil, nil, nil, 0
+	after.continues = nil
 	after.Karpenter, after.Nodes, after.PDBs, after.Matching = o.Cluster, o.Cluster.Nodes, o.PDBs, o.Cluster.PDBs
-	after.karpenters = o.settings().controllers()
+	after.karpenters, after.autoscaler = o.settings().controllers(), cmp.Or(o.autoscaler, c.autoscaler)
 	return &after
 }
 

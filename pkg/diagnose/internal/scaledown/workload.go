@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	appsv1 "k8s.io/api/apps/v1"
 	autoscalingv2 "k8s.io/api/autoscaling/v2"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -13,6 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -83,7 +85,7 @@ func (c *Cluster) hpa(o change.Object) *autoscalingv2.HorizontalPodAutoscaler {
 	return nil
 }
 
-// rollsOut reports whether a change of the template replaces the running pods.
+// rollsOut reports whether a workload is of a kind that has rollouts. [fix.ReachesPods] says whether one starts by itself.
 func rollsOut(w *facts.Workload) bool {
 	return slices.Contains([]string{workload.Deployment.Kind, workload.StatefulSet.Kind, workload.DaemonSet.Kind}, w.Kind)
 }
@@ -97,7 +99,7 @@ func (c *Cluster) PatchTemplate(pod *corev1.Pod, spec any, r check.Remedy) check
 		r.Steps = change.Describe(w.Object)
 		r.Warn(report.CautionPrecondition, "Changing a ReplicaSet does not update its running pods. Change the object that owns it, or recreate the pods afterwards.")
 	case rollsOut(w) && spec != nil:
-		r.Steps = change.StrategicPatch(w.Object, change.Field(spec, "spec", "template", "spec"))
+		r = c.editTemplate(w, fix.PodSpecPatch(spec), r)
 		r.Warn(report.CautionRestart, "Changing the template restarts the pods of "+w.String()+".")
 	case c.managerOf(w.Object).Known():
 		r.Cautions = r.Cautions.And(c.managerOf(w.Object).Redirect(w.String()))
@@ -105,6 +107,21 @@ func (c *Cluster) PatchTemplate(pod *corev1.Pod, spec any, r check.Remedy) check
 		r.Steps = change.OpenEditor(w.Object)
 	}
 	return r
+}
+
+// editTemplate takes the route of a fix, which knows what else a rollout needs.
+func (c *Cluster) editTemplate(w *facts.Workload, patch fix.TemplatePatch, r check.Remedy) check.Remedy {
+	pod := &corev1.Pod{}
+	if replicas := c.replicasOf(w.Object); len(replicas) > 0 {
+		pod = replicas[0]
+	} else if w.Template != nil {
+		pod = &corev1.Pod{ObjectMeta: w.Template.ObjectMeta, Spec: w.Template.Spec}
+	}
+	return fix.EditTemplate(facts.NewUnreadPod(&facts.Node{Snap: c.Snap}, pod), w, patch, r)
+}
+
+func (c *Cluster) deployment(d *appsv1.Deployment) *facts.Workload {
+	return c.allWorkloads()[facts.ObjectOf(workload.Ref{Kind: workload.Deployment, Namespace: d.Namespace, Name: d.Name})]
 }
 
 // SpreadPatch sets a field of the pod's topology spread constraint with a key. It is nil where the key, by which

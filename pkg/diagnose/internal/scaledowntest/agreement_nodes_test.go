@@ -57,6 +57,14 @@ func cordon(n *corev1.Node) {
 	n.Spec.Taints = []corev1.Taint{{Key: corev1.TaintNodeUnschedulable, Effect: corev1.TaintEffectNoSchedule, TimeAdded: new(metav1.NewTime(now.Add(-time.Hour)))}}
 }
 
+// effective is when a checked fix takes effect.
+func effective(c report.Check) time.Time {
+	if c.From != nil {
+		return c.From.Time
+	}
+	return now
+}
+
 // Every node that the pool's fix frees has a fix of its own. A node's fix removes it in the forecast, or says that it may stay.
 func TestNodeFixesAgreeWithThePool(t *testing.T) {
 	cordoned, mayStay := 0, 0
@@ -73,7 +81,7 @@ func TestNodeFixesAgreeWithThePool(t *testing.T) {
 				}
 				continue
 			}
-			after, err := w.read(t).After(r.Answer.Fix.Edits)
+			after, err := w.read(t, effective(c)).After(r.Answer.Fix.Edits)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -129,7 +137,7 @@ func TestPoolFixSavesWhatItSays(t *testing.T) {
 		r := must[report.Report](t)(diagnose.NodePool(w.open(t), "a", diagnose.Options{}))
 		if claimed := fixCheck(r).HourlySaving; claimed != nil {
 			claims++
-			before := w.read(t).Cluster
+			before := w.read(t, effective(fixCheck(r))).Cluster
 			if saved := cost(before) - cost(must[*scaledown.Cluster](t)(before.After(r.Answer.Fix.Edits))); math.Abs(saved-*claimed) > 1e-3 {
 				t.Errorf("seed %d: the fix saves %v, and claims %v", seed, saved, *claimed)
 			}

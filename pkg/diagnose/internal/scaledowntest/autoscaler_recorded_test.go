@@ -94,7 +94,7 @@ func checkRecordedNode(t *testing.T, r report.Report, reasons []string) {
 	case v == nil, a.Code.Group() != report.GroupShrinking:
 	case len(reasons) == 0 && a.State != "can go":
 		t.Errorf("%s is removed, but the answer is %s %q", name, a.Code, a.State)
-	case v.Unblocked == report.FateNeeded && !a.Code.Has(report.Need):
+	case v.Unblocked == report.FateNeeded && !a.Code.Has(report.Need) && !slices.Contains(fixCheck(r).Frees, name):
 		t.Errorf("%s is needed regardless, but %s leads", name, a.Code)
 	case a.Fix != nil && len(a.Fix.Edits) > 0 && len(a.Fix.Check.Frees) == 0:
 		t.Errorf("%s: the fix of %s has edits and frees nothing: %+v", name, a.Code, a.Fix.Check)
@@ -123,8 +123,14 @@ func (c recordedCluster) checkForecasts(t *testing.T, s *snapshot.Snapshot, o di
 		r, err := diagnose.NodePool(s, name, o)
 		if err != nil || r.Pool == nil || r.Pool.Settled == nil || r.Pool.Settled.Nodes != pool.Settled.Nodes {
 			t.Errorf("%s: explain has %+v (%v), and plan %d nodes", name, r.Pool, err, pool.Settled.Nodes)
-		} else if shrinks := pool.Settled.Nodes < want.Now; shrinks && r.Answer.State != "can go" {
-			t.Errorf("%s shrinks, but the answer is %s %q", name, r.Answer.Code, r.Answer.State)
+		} else if shrinks := want.Now - pool.Settled.Nodes; shrinks > 0 && r.Answer.State != "can go" && !outranks(r, shrinks) {
+			t.Errorf("%s shrinks by %d, but the answer is %s %q, whose fix frees %v", name, shrinks, r.Answer.Code, r.Answer.State, fixCheck(r).Frees)
 		}
 	}
+}
+
+// outranks reports whether an answer matters more than the removal of some nodes: its fix frees more, or any if it is a warning.
+func outranks(r report.Report, removed int) bool {
+	freed := len(fixCheck(r).Frees)
+	return freed > removed || freed > 0 && r.Findings[slices.IndexFunc(r.Findings, func(f report.Finding) bool { return f.Lead })].Severity != report.Info
 }

@@ -276,7 +276,10 @@ func TestNoEditOfAnAddon(t *testing.T) {
 				n += len(r.Edits)
 			}
 		}
-		return n + len(must[report.Report](t)(diagnose.Plan(w.open(t), diagnose.PlanOptions{}, diagnose.Options{})).Plan.Steps)
+		for _, step := range w.plan(t).Plan.Steps {
+			n += len(slices.DeleteFunc(step.Edits, func(e change.Edit) bool { return !strings.HasPrefix(e.Name, "dns") }))
+		}
+		return n
 	}
 	if edits() == 0 {
 		t.Error("an ordinary Deployment has no fix")

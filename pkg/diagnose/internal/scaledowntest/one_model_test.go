@@ -134,14 +134,17 @@ func TestStatefulWorkloadIsNotScaledFirst(t *testing.T) {
 
 func TestFixLeadsOnlyIfItFrees(t *testing.T) {
 	job := func(p *corev1.Pod) { p.Labels = nil; owned("batch/v1", "Job")(p) }
-	for name, w := range map[string]*world{
-		"a Job is protected too": withRoom(one().pdb("b", atMost(0)).pod("x", "job", protected("true"), job)),
-		"the timer runs too":     altered(withRoom(one().pdb("b", atMost(0))), func(w *world) { quietFor(time.Second)(nil, &w.Claims[0]) }),
-	} {
-		r := w.explain(t, "x")
-		if len(r.Consolidation.Blockers) != 2 || r.Answer.Fix == nil || len(r.Answer.Fix.Edits) > 0 || len(firstFix(t, r.Findings, report.PDBBlocks).Edits) != 1 {
-			t.Errorf("%s: %+v, %+v", name, r.Consolidation, r.Answer.Fix)
-		}
+	r := withRoom(one().pdb("b", atMost(0)).pod("x", "job", protected("true"), job)).explain(t, "x")
+	if len(r.Consolidation.BlockedBy) != 2 || r.Answer.Fix == nil || len(r.Answer.Fix.Edits) > 0 || len(firstFix(t, r.Findings, report.PDBBlocks).Edits) != 1 {
+		t.Errorf("%+v, %+v", r.Consolidation, r.Answer.Fix)
+	}
+}
+
+func TestFixBesideATimerSaysWhenItFrees(t *testing.T) {
+	r := altered(withRoom(one().pdb("b", atMost(0))), func(w *world) { quietFor(time.Second)(nil, &w.Claims[0]) }).explain(t, "x")
+	c, blockers := fixCheck(r), r.Consolidation.BlockedBy
+	if len(blockers) != 2 || !slices.Equal(c.Frees, []string{"x"}) || c.From == nil || !c.From.Equal(blockers[1].Until) {
+		t.Errorf("%+v, %+v", blockers, c)
 	}
 }
 

@@ -53,9 +53,9 @@ func TestAdviceFollowsTheProvider(t *testing.T) {
 		confidence report.Confidence
 		has, lacks string
 	}{
-		{"self-managed", twoWorkers(0).autoscaler("v1.36.1", "ca").pod("n", "p", busy), report.CANotUnderutilized, report.Likely, "--scale-down-utilization-threshold=0.63", "az aks"},
-		{"self-managed on AKS", twoWorkers(0, onAKS).autoscaler("v1.36.1", "ca").pod("n", "p", busy), report.CANotUnderutilized, report.Likely, "--scale-down-utilization-threshold=0.63", "az aks"},
-		{"AKS", twoWorkers(0, onAKS).pod("n", "p", busy), report.CANotUnderutilized, report.Likely, "scale-down-utilization-threshold=0.63 with az aks update", "--scale-down"},
+		{"self-managed", twoWorkers(0).autoscaler("v1.36.1", "ca").pod("n", "p", busy), report.CANotUnderutilized, report.Likely, "--scale-down-utilization-threshold=0.7", "az aks"},
+		{"self-managed on AKS", twoWorkers(0, onAKS).autoscaler("v1.36.1", "ca").pod("n", "p", busy), report.CANotUnderutilized, report.Likely, "--scale-down-utilization-threshold=0.7", "az aks"},
+		{"AKS", twoWorkers(0, onAKS).pod("n", "p", busy), report.CANotUnderutilized, report.Likely, "scale-down-utilization-threshold=0.7 with az aks update", "--scale-down"},
 		{"GKE", twoWorkers(0, ofGKE).pod("n", "p", busy), report.CANotUnderutilized, report.Likely, "optimize-utilization", "--scale-down"},
 		{"GKE, optimized already", twoWorkers(0, ofGKE).pod("n", "p", busy, optimized), report.CANotUnderutilized, report.Possible, "request less", "optimize-utilization"},
 		{"the minimum on AKS", twoWorkers(2, onAKS).pod("n", "p", small), report.CAMinSize, report.Proven, "--min-count 1 --max-count 9", "--nodes"},

@@ -66,10 +66,20 @@ func TestPlanTriesTheFixesOfRules(t *testing.T) {
 }
 
 func TestPlanNamesWhatItLeavesOut(t *testing.T) {
-	r := workers(bare).plan(t)
-	named := slices.ContainsFunc(r.Gaps, func(g report.Gap) bool { return strings.Contains(g.Costs, "n3") })
-	if len(r.Plan.Steps) > 0 || !named {
+	w := workers(bare)
+	last := len(w.Pods) - 1
+	w.Pods[last] = workers(annotateToo(autoscaler.SafeToEvict, "false")).Pods[last]
+	r := w.plan(t)
+	named := slices.ContainsFunc(r.Gaps, func(g report.Gap) bool { return strings.Contains(g.Costs, "n1") })
+	if len(r.Plan.Steps) != 1 || !named {
 		t.Errorf("steps %+v, gaps %+v", r.Plan.Steps, r.Gaps)
+	}
+}
+
+func TestPlanHasNoCommandThatLosesAPod(t *testing.T) {
+	steps := workers(bare).plan(t).Plan.Steps
+	if len(steps) == 0 || slices.ContainsFunc(steps, func(s report.PlanStep) bool { return s.Command != "" || len(s.Manual) == 0 || !s.NeedsOwner }) {
+		t.Errorf("%+v", steps)
 	}
 }
 

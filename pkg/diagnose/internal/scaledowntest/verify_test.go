@@ -73,7 +73,7 @@ func TestFixesAreChecked(t *testing.T) {
 		{"a StatefulSet that was not read", roomy(one(protected("true"), owned("apps/v1", "StatefulSet"))),
 			report.PodDoNotDisrupt, []string{"Pod shop/p", "StatefulSet shop/web-1"}, report.Clears, nil},
 		{"a PDB behind the annotation", roomy(one(protected("true")).pdb("b")),
-			report.PodDoNotDisrupt, []string{"Pod shop/p", "PodDisruptionBudget shop/b"}, report.Clears, nil},
+			report.PodDoNotDisrupt, []string{"PodDisruptionBudget shop/b", "Pod shop/p"}, report.Clears, nil},
 		{"a bare pod keeps its annotation", roomy(one(protected("true")).pod("x", "q", protected("true"), orphan)),
 			report.PodDoNotDisrupt, []string{"Pod shop/p"}, report.NotChecked, []report.Code{report.PodDoNotDisrupt}},
 		{"a PDB is counted again", roomy(one().pdb("b", atMost(0))),

@@ -71,7 +71,9 @@ func (x *routing) inChart(step change.Step, o *object, d difference) change.Step
 	if l.settings(append(d.settings, x.settingsOf(o)...)) && len(d.settings) > 0 {
 		step = withoutVariables(step)
 	}
-	if d.other {
+	if key, value, known := o.argumentKey(step.Edits); known {
+		l.byHand("Set %s to %q in %s.", key, value, c.place())
+	} else if d.other {
 		l.byHand("Make the change to %s in %s. The key depends on the chart.", o.Kind+" "+o.Name, c.place())
 	}
 	l.overrides()

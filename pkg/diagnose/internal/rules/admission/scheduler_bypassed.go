@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -8,9 +9,9 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -187,7 +188,7 @@ func (c *podView) recommendScheduler(f *check.Finding) {
 			Cautions: report.Warn(report.CautionPrecondition, "The runner and the job can then run on different nodes and need a ReadWriteMany volume.")}
 	}
 	if ref, known := workload.Of(&c.Object.ObjectMeta); known && ref.Kind.Kind != workload.Job.Kind {
-		r.Steps = change.JSONPatch(objectOf(ref), change.Op{Op: "remove", Path: "/spec/template/spec/nodeName"})
+		r = fix.EditTemplate(c.Pod, cmp.Or(c.Workload(), &facts.Workload{Object: objectOf(ref)}), fix.RemoveNodeName(), r)
 	}
 	if !r.Steps.Runnable() {
 		f.Remedies = nil // any node would do then

@@ -82,13 +82,8 @@ func useFigure(p autoscaler.Part) report.Figure {
 // lessUse names the settings with which the node would be underutilized, as far as the provider has them.
 func (a *Node) lessUse(u autoscaler.Utilization) []check.Remedy {
 	everywhere := report.Warn(report.CautionSideEffect, "This applies to every node whose node group does not override the threshold.")
-	threshold := check.NoChange("The node can only be removed if its pods request less.")
-	if how, ok := a.howToSet(u.ThresholdFlag, number(math.Floor(u.Ratio*100+1+1e-9)/100)); ok && u.Ratio < 1 {
-		threshold = check.Remedy{Summary: "To scale down busier nodes, " + how + ".", Cautions: everywhere}
-		if u.Threshold == 0 && u.Ratio == 0 {
-			threshold.Summary = check.Sentence(how) + ". Only nodes below the threshold are scaled down."
-		}
-	}
+	needed := check.NoChange("The node can only be removed if its pods request less.")
+	threshold := append(a.remediesFor(placement.NotUnderutilized), needed)[0]
 	if len(a.verdict.Group.Devices[a.State.Name()]) > 0 {
 		return []check.Remedy{threshold}
 	}
@@ -107,6 +102,9 @@ func (a *Node) lessUse(u autoscaler.Utilization) []check.Remedy {
 			threshold.Alternative = !threshold.NoChange
 			return []check.Remedy{{Summary: fmt.Sprintf("To ignore DaemonSet and static pods, %s. Utilization then drops to %s.", check.Join(advice), share(less.Ratio)), Cautions: everywhere}, threshold}
 		}
+	}
+	if len(threshold.Steps) > 0 { // its simulation may fail
+		return []check.Remedy{threshold, needed}
 	}
 	return []check.Remedy{threshold}
 }

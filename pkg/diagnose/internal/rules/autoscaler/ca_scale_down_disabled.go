@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -22,7 +22,7 @@ func caScaleDownDisabled(a *Node) []check.Finding {
 			a.Field("metadata.annotations["+autoscaler.ScaleDownDisabled+"]", "true", "excludes the node from scale-down, even when empty"), a.Tie)
 		f.Headline = "the node is annotated scale-down-disabled"
 		f.Reason = "ScaleDownDisabledAnnotation"
-		f.Remedies = scaledown.Remedies(scaledown.EnableScaleDown(a.State.Name()))
+		f.Remedies = a.remediesFor(placement.ScaleDownDisabled)
 		out = append(out, f)
 	}
 	if f, ok := a.scaleDownOff(); ok {

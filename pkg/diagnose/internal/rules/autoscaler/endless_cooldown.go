@@ -98,5 +98,11 @@ func (c Cluster) setFlag(flag string, was, value any, purpose string) []check.Re
 	if !ok {
 		return nil
 	}
-	return []check.Remedy{{Summary: check.Sentence(how) + ", " + purpose + ".", Risk: report.ClusterSetting, Steps: scaledown.SetAutoscalerFlag(c.Cluster, flag, was, value)}}
+	return []check.Remedy{scaledown.SetAutoscalerFlag(c.Cluster, flag, was, value, check.Remedy{Summary: check.Sentence(how) + ", " + purpose + ".", Risk: report.ClusterSetting})}
+}
+
+// EndlessCooldown returns the finding of a cooldown that scale-ups keep restarting. No forecast knows when that ends.
+func (c Cluster) EndlessCooldown() (check.Finding, bool) {
+	f, ok := c.pausing()
+	return f, ok && scaledown.StopsScaleDown(f)
 }

@@ -19,6 +19,6 @@ func (a *Node) podsFinding(code report.Code, confidence report.Confidence, headl
 	for _, h := range pods {
 		held = append(held, placement.Hold{Pod: h.pod, Blocker: h.blockers[0]})
 	}
-	f.Remedies = scaledown.Remedies(scaledown.Fixes(a.Cluster.Cluster).Release(held, a.verdict.Holds))
+	f.Remedies = a.fixes().Remedies(scaledown.Block{Check: scaledown.Check(held[0].Reason), Node: a.State, Group: a.verdict, Holds: held})
 	return f
 }

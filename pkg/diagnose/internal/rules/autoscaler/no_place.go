@@ -8,7 +8,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
@@ -72,17 +71,13 @@ func noPlace(a *Node) []check.Finding {
 		instead("To keep the hostPort, run fewer replicas of %s.", workload)
 	case placement.ByTaint:
 		f.Reason, f.Key, f.ShortFix = "UntoleratedTaint", c.Key, "tolerate the taint"
-		if fix, ok := scaledown.Fixes(a.Cluster.Cluster).TolerateSystemTaint(need); ok {
-			f.Remedies = scaledown.Remedies(fix)
+		if f.Remedies = a.constraintRemedies(); len(f.Remedies) > 0 {
 			break
 		}
 		advise("If %s can run on those nodes, let it tolerate the taint %s.", workload, check.Cut(c.Key, 100))
 	case placement.ByNodeAffinity:
 		f.Reason, f.Key, f.ShortFix = "NodeAffinity", c.Key, "loosen the node selector"
-		if value, selected := need.Pod.Spec.NodeSelector[c.Key]; selected {
-			f.Remedies = []check.Remedy{a.PatchTemplate(need.Pod, change.Field(nil, "nodeSelector", c.Key), check.Remedy{
-				Summary: fmt.Sprintf("If %s can run elsewhere, remove its nodeSelector %s=%s.", workload, check.Cut(c.Key, 100), check.Cut(value, 60))})}
-		}
+		f.Remedies = a.constraintRemedies()
 		advise("To free the node, let %s run on nodes with another value of %s.", workload, check.Cut(c.Key, 100))
 	default:
 		f.Reason, f.Key, f.ShortFix = "NoOtherNode", c.Key, "add capacity for the pod"
@@ -120,18 +115,17 @@ func (a *Node) emptiedNodeCounts(f *check.Finding) {
 	if !a.verdict.EmptiedNodeCounts {
 		return
 	}
-	pod, key := a.verdict.Need.Pod, a.verdict.Need.Constraint.Key
 	f.Reason = "EmptiedNodeCounts"
 	f.Summary += " Its topology spread counts the emptied node as a domain with 0 pods, so another pod on any other node exceeds maxSkew."
 	f.Figures = append(f.Figures, report.FigureCause.Row("Cluster Autoscaler's simulation counts the emptied node as a domain with 0 pods."))
-	remedy := check.Remedy{Summary: "Set nodeTaintsPolicy: Honor in the topology spread constraint of " + f.Key + ".", Effect: "the drained node no longer counts as a topology domain"}
-	if a.EmptiedNode() == autoscaler.Stays {
-		remedy.Summary = "Upgrade Cluster Autoscaler to 1.32.3 or later, and set nodeTaintsPolicy: Honor in the topology spread constraint of " + f.Key + " for later versions."
-		if a.Hosted {
-			remedy.Warn(report.CautionNote, "A managed Cluster Autoscaler is upgraded with the cluster.")
-		}
-	} else {
-		remedy = a.PatchTemplate(pod, scaledown.SpreadPatch(pod, key, "nodeTaintsPolicy", corev1.NodeInclusionPolicyHonor), remedy)
+	if a.EmptiedNode() != autoscaler.Stays {
+		f.Remedies = append(f.Remedies, a.constraintRemedies()...)
+		return
+	}
+	remedy := check.Remedy{Effect: "the drained node no longer counts as a topology domain",
+		Summary: "Upgrade Cluster Autoscaler to 1.32.3 or later, and set nodeTaintsPolicy: Honor in the topology spread constraint of " + f.Key + " for later versions."}
+	if a.Hosted {
+		remedy.Warn(report.CautionNote, "A managed Cluster Autoscaler is upgraded with the cluster.")
 	}
 	f.Remedies = append(f.Remedies, remedy)
 }

@@ -22,6 +22,20 @@ func (c Cluster) howToSet(flag string, value any) (advice string, ok bool) {
 	return scaledown.HowToSet(c.Cluster, support.Feature(flag), fmt.Sprint(value))
 }
 
+func (c Cluster) fixes() *scaledown.Fixer { return scaledown.FixerOf(c.Cluster) }
+
+// remediesFor are the fixes that the table of blockers has for a reason that keeps the node.
+func (a *Node) remediesFor(why placement.Why) []check.Remedy {
+	return a.fixes().Remedies(scaledown.Block{Check: scaledown.Check(why), Node: a.State, Group: a.verdict})
+}
+
+// constraintRemedies are the same for the constraint that keeps a pod off the other nodes.
+func (a *Node) constraintRemedies() []check.Remedy {
+	b := scaledown.ConstraintBlock(a.State, a.verdict.Need)
+	b.Group = a.verdict
+	return a.fixes().Remedies(b)
+}
+
 func (c Cluster) log() string { return scaledown.LogOf(c.Cluster, support.ClusterAutoscaler) }
 
 // Node is a node that the Cluster Autoscaler may remove.

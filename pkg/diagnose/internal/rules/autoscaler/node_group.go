@@ -193,24 +193,18 @@ func weighMinimum(findings []check.Finding, members []*Node) {
 
 // forecast adds where the group settles, and a finding if nodes can be removed.
 func (c Cluster) forecast(result *scaledown.PoolFindings, subject report.Subject, members []*Node) {
-	summary, s := result.Summary, scaledown.GroupsOf(c.Cluster).Settlement()
-	removed := map[string]bool{}
-	for _, command := range s.Commands {
-		for _, n := range command.Removed {
-			removed[n.Name()] = true
-		}
-	}
+	summary, s := result.Summary, c.Settlement()
 	var left scaledown.Tally
 	var names []string
 	for i, v := range summary.Nodes {
-		if !removed[v.Name] {
+		if !s.Removed(v.Name) {
 			left.Add(v, members[i].cores())
 		}
 		if v.Verdict == report.FateDeleted {
 			names = append(names, v.Name)
 		}
 	}
-	if summary.Bounded = s.Bounded; s.Simulated && !s.Bounded {
+	if summary.Bounded = s.Bounded; s.Complete() {
 		summary.Settled = new(left.Size())
 	}
 	if len(names) == 0 {

@@ -46,46 +46,42 @@ func (a *Node) Summary(found []check.Finding) *report.NodeVerdict {
 	return out
 }
 
-// holdCauses are the code of each rule about a pod, and how a list calls it.
-var holdCauses = map[autoscaler.Reason]struct {
-	code   report.Code
-	format string
-}{
-	autoscaler.ControllerNotFound: {report.CAPodWithoutController, "missing controller of %s"},
-	autoscaler.NotReplicated:      {report.CAPodWithoutController, "no known controller: %s"},
-	autoscaler.OnCompletion:       {report.CAPodNotSafeToEvict, "safe-to-evict=on-completion on %s"},
-	autoscaler.NotSafeToEvict:     {report.CAPodNotSafeToEvict, "safe-to-evict=false on %s"},
-	autoscaler.UnmovableSystemPod: {report.CASystemPodWithoutPDB, "no PDB for %s"},
-	autoscaler.LocalStorage:       {report.CALocalStorage, "local storage of %s"},
-	placement.SeveralPDBs:         {report.SeveralPDBs, "overlapping PDBs of %s"},
-}
-
 // Blockers names everything that blocks the node, each once. A need is no blocker.
 func (a *Node) Blockers(found []check.Finding) (out []scaledown.Cause) {
-	add := func(applies bool, code report.Code, key, name string) {
-		if applies && !slices.ContainsFunc(out, func(c scaledown.Cause) bool { return c.Name == name }) {
-			out = append(out, scaledown.Cause{Code: code, Key: key, Name: name})
+	add := func(cause scaledown.Cause) {
+		if !slices.ContainsFunc(out, func(c scaledown.Cause) bool { return c.Name == cause.Name }) {
+			out = append(out, cause)
 		}
 	}
-	v := a.verdict
-	add(v.Barred(placement.ScaleDownOff) && !a.Settings.ScaleDownEnabled, report.CAScaleDownDisabled, "", "--"+autoscaler.FlagScaleDownEnabled+"=false")
-	add(v.Barred(placement.ScaleDownOff) && a.Settings.ScaleDownEnabled, report.CAUnready, "", "--"+autoscaler.FlagUnreadyEnabled+"=false")
-	add(v.Barred(placement.ClusterUnhealthy), report.CAUnready, "", "too many nodes are not ready")
-	add(v.Barred(placement.ScaleDownDisabled), report.CAScaleDownDisabled, "", "scale-down-disabled on the node")
-	for _, h := range v.Holds {
-		if by := scaledown.InjectorOf(a.Cluster.Cluster, h); by != nil {
-			add(true, report.CALocalStorage, scaledown.WorkloadName(h.Pod), "emptyDirs injected by "+by.Name)
-		} else if h.Reason == autoscaler.NotSafeToEvict && scaledown.AnnotationIsInjected(a.Cluster.Cluster, h.Pod, autoscaler.SafeToEvict) {
-			add(true, report.CAPodNotSafeToEvict, scaledown.WorkloadName(h.Pod), "safe-to-evict=false, most likely from an admission webhook")
-		} else if cause, ok := holdCauses[h.Reason]; ok {
-			add(true, cause.code, scaledown.WorkloadName(h.Pod), fmt.Sprintf(cause.format, scaledown.SourceName(h.Pod)))
-		} else if h.PDB != nil {
-			key := h.PDB.Namespace + "/" + h.PDB.Name
-			add(true, report.PDBBlocks, key, scaledown.PDBName(key, h.PDB))
+	blocks, _ := a.fixes().GroupBlocks(a.verdict)
+	for _, b := range blocks {
+		if cause := a.causeOf(b); cause.Code != "" && !cause.Code.Has(report.Need) {
+			add(cause)
 		}
 	}
-	add(check.Has(found, report.CARemovalFailed), report.CARemovalFailed, "", "a failed scale-down")
+	if check.Has(found, report.CARemovalFailed) {
+		add(scaledown.Cause{Code: report.CARemovalFailed, Name: "a failed scale-down", Object: "Node " + a.State.Name(), Ends: "a retry succeeds"})
+	}
 	return out
+}
+
+// causeOf names the flag or the webhook behind a block, where there is one.
+func (a *Node) causeOf(b scaledown.Block) scaledown.Cause {
+	cause := b.Cause()
+	switch off := b.Check == scaledown.Check(placement.ScaleDownOff); {
+	case off && a.Settings.ScaleDownEnabled:
+		cause.Code, cause.Name, cause.Object = report.CAUnready, "--"+autoscaler.FlagUnreadyEnabled+"=false", "Cluster Autoscaler"
+	case off:
+		cause.Name, cause.Object = "--"+autoscaler.FlagScaleDownEnabled+"=false", "Cluster Autoscaler"
+	case len(b.Holds) > 0:
+		h := b.Holds[0]
+		if by := scaledown.InjectorOf(a.Cluster.Cluster, h); by != nil {
+			cause.Name, cause.Object = "emptyDirs injected by "+by.Name, by.Name+" injector"
+		} else if h.Reason == autoscaler.NotSafeToEvict && scaledown.AnnotationIsInjected(a.Cluster.Cluster, h.Pod, autoscaler.SafeToEvict) {
+			cause.Name = "safe-to-evict=false, most likely from an admission webhook"
+		}
+	}
+	return cause
 }
 
 // count adds the node to the tally of its group. A needed node counts for its need, whatever else blocks it.

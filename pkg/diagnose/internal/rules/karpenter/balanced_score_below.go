@@ -7,6 +7,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -28,7 +29,7 @@ func balancedScoreBelow(n *nodeCase) []check.Finding {
 		append(priced, n.pool.Field("spec.disruption.consolidationPolicy", string(karpenter.Balanced), "weighs savings against disruption cost across the NodePool"))...)
 	f.Arithmetic = fmt.Sprintf("(%s / %s) / (%s / %s) = %.3f < %.2f", dollars(candidate.Price), dollars(totals.Cost), dollars(candidate.RescheduleDisruptionCost), dollars(totals.Disruption),
 		score.Value(), score.Threshold())
-	f.Remedies = []check.Remedy{scaledown.ConsolidateUnderutilized(n.pool.Object).Remedy, check.NoChange("The node stays because its saving is small for the pods that would move.")}
+	f.Remedies = append(remediesFor(n, placement.BelowThreshold), check.NoChange("The node stays because its saving is small for the pods that would move."))
 	if n.Metrics.PoolCosts == nil {
 		n.Gaps.AddError(scaledown.MetricsFile, n.MetricsErr, "the NodePool's cost is the sum of the known prices of its nodes, not Karpenter's own figure", "get pods/proxy of Karpenter's controller")
 	}

@@ -3,8 +3,6 @@ package karpenter
 import (
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
-
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
@@ -26,9 +24,8 @@ type Pool struct {
 	// WithoutPods: the question is of budgets alone, for which a cluster's pods are not read. A bundle that has them gives the same answer.
 	WithoutPods bool
 
-	capacities corev1.ResourceList // see capacity
-	week       *week.Week          // see Week
-	allFixes   *check.Remedy       // see fixOfWarnings
+	week     *week.Week    // see Week
+	allFixes *check.Remedy // see fixOfWarnings
 }
 
 // Usage counts the pool's nodes for a reason of Karpenter's version.

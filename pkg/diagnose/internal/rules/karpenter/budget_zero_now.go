@@ -73,7 +73,9 @@ func (p *Pool) ZeroNow(states []ReasonState) []check.Finding {
 		case p.judgedAsWritten():
 			f.Severity = report.Info
 		default:
-			f.Remedies = p.zeroRemedies(group)
+			if f.Remedies = p.zeroRemedies(group); !p.WithoutPods {
+				f.Title = "Paused"
+			}
 		}
 		out = append(out, f)
 	}
@@ -141,12 +143,14 @@ func (p *Pool) zeroRemedies(states []ReasonState) []check.Remedy {
 		}
 		exempt = []check.Remedy{p.withEmptyEffect(fix(e), e.week)}
 	}
-	consolidates := blocks(karpenter.Underutilized) && !p.WithoutPods && p.PodsErr == nil && !p.OnlyEmpty()
-	if exempt != nil && (!consolidates || p.emptyNode() != "") {
+	if exempt != nil && (p.WithoutPods || len(states) == 1) {
 		return exempt
 	}
-	wait := check.Remedy{Summary: "Wait until the disruption budget's window ends."}
-	if !consolidates {
+	wait := check.NoChange("Nothing to do: the window ends at " + p.Clock(states[0].until) + ", as scheduled.")
+	if exempt != nil && p.emptyNode() != "" {
+		return append([]check.Remedy{wait}, exempt...)
+	}
+	if consolidates := blocks(karpenter.Underutilized) && !p.WithoutPods && p.PodsErr == nil && !p.OnlyEmpty(); !consolidates {
 		return []check.Remedy{wait, {Summary: "To allow disruptions sooner, lower the duration of that budget.", Steps: p.openEditor(), Alternative: true}}
 	}
 	open := p.remedy(weekEdit{scaledown.Raise(p.Week(), []karpenter.Reason{karpenter.Underutilized}, week.Default, func(e *week.Entry) bool {

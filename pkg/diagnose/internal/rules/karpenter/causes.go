@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
@@ -13,22 +12,17 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// nodeBlockers are those of single nodes that have no owner.
-var nodeBlockers = []struct {
-	code    report.Code
-	name    string
-	applies func(*nodeCase) bool
-}{
-	{report.NodePoolNotFound, "NodePool not found", (*nodeCase).poolUnusable},
-	{report.MissingPriceLabels, "missing instance type, zone or capacity type label", (*nodeCase).lacksPriceLabels},
-	{report.NodeDoNotDisrupt, "karpenter.sh/do-not-disrupt on the node", func(n *nodeCase) bool { return len(n.blocked(disruption.CheckNodeDoNotDisrupt)) > 0 }},
-	{report.NodeClaimNotInitialized, "the NodeClaim is not initialized", (*nodeCase).uninitialized},
-	{report.NodeNominated, "nomination for a pending pod", (*nodeCase).nominated},
-	{report.NodeRebooting, "reboot for repair", func(n *nodeCase) bool { return n.Release.Rules.Reboots && n.State.Rebooting() }},
-	{report.ConsolidateAfterRunning, "consolidateAfter has not elapsed", func(n *nodeCase) bool {
-		return n.pool != nil && n.timer().State == disruption.TimerRunning && !n.timer().Start.IsZero()
-	}},
-	{report.DestinationConsolidateAfter, "consolidateAfter of the nodes that would take the pods", func(n *nodeCase) bool { return n.need() != nil && len(n.need().waitsFor) > 0 }},
+// refinedChecks take more than the objects to decide, such as Karpenter's events. Every other check counts as pkg/disruption reports it.
+var refinedChecks = []refinedCheck{
+	{disruption.CheckNodePoolNotFound, (*nodeCase).poolUnusable},
+	{disruption.CheckInstanceTypeNotFound, (*nodeCase).lacksPriceLabels},
+	{disruption.CheckNotInitialized, (*nodeCase).uninitialized},
+	{disruption.CheckNominated, (*nodeCase).nominated},
+}
+
+type refinedCheck struct {
+	check disruption.Check
+	fails func(*nodeCase) bool
 }
 
 // Blockers names everything that blocks a node of Karpenter's.
@@ -39,33 +33,41 @@ func (c *Cluster) Blockers(n *scaledown.Node) []scaledown.Cause {
 // causes are the node's blockers, each once. Those of its NodePool come first.
 func (n *nodeCase) causes() []scaledown.Cause {
 	out := n.poolCauses()
-	add := func(code report.Code, key, name string) {
-		if !slices.ContainsFunc(out, func(c scaledown.Cause) bool { return c.Name == name }) {
-			out = append(out, scaledown.Cause{Code: code, Key: key, Name: name})
+	add := func(cause scaledown.Cause) {
+		if !slices.ContainsFunc(out, func(c scaledown.Cause) bool { return c.Name == cause.Name }) {
+			out = append(out, cause)
 		}
 	}
-	protected := "" // the workload of the first pod with do-not-disrupt
-	for _, b := range n.blocked(disruption.CheckPodDoNotDisrupt) {
-		if pod := n.PodNamed(b.Pod.Namespace, b.Pod.Name); pod != nil {
-			protected = cmp.Or(protected, scaledown.WorkloadName(pod))
-			add(report.PodDoNotDisrupt, protected, "karpenter.sh/do-not-disrupt on "+scaledown.SourceName(pod))
+	keys := map[report.Code]string{report.SeveralPDBs: n.overlappingPDBs()} // of the findings that stand for several blocks
+	for _, b := range n.fixes().BlocksOf(n.State, n.blockers) {
+		cause := b.Cause()
+		refined := slices.ContainsFunc(refinedChecks, func(r refinedCheck) bool { return scaledown.BlockerOf(r.check).Code == cause.Code })
+		if cause.Code == "" || refined {
+			continue
+		}
+		if cause.Code.Has(report.CoversAllPods) {
+			keys[cause.Code] = cmp.Or(keys[cause.Code], cause.Key)
+		}
+		cause.Key = cmp.Or(keys[cause.Code], cause.Key)
+		add(cause)
+	}
+	for _, r := range refinedChecks {
+		if r.fails(n) {
+			add(n.block(scaledown.Check(r.check)).Cause())
 		}
 	}
-	for _, pdb := range n.blockingPDBs() {
-		add(report.PDBBlocks, pdb.String(), scaledown.PDBName(pdb.String(), n.pdbNamed(pdb.Namespace, pdb.Name)))
+	if n.pool != nil && n.timer().State == disruption.TimerRunning && !n.timer().Start.IsZero() {
+		timer := n.block(scaledown.Check(disruption.CheckNotConsolidatable))
+		timer.Until = n.timer().Ends
+		add(timer.Cause())
 	}
-	if key := n.overlappingPDBs(); key != "" {
-		add(report.SeveralPDBs, key, "overlapping PDBs "+check.Cut(key, 200))
-	}
-	for _, b := range nodeBlockers {
-		if b.applies(n) {
-			add(b.code, "", b.name)
-		}
-	}
-	d := n.need()
-	if unplaceable := d != nil && d.why == placement.NoPlace && len(d.waitsFor) == 0; unplaceable && n.drifted() {
+	switch d := n.need(); {
+	case d == nil:
+	case len(d.waitsFor) > 0:
+		add(n.block(scaledown.Check(placement.ByConsolidateAfter)).Cause())
+	case d.why == placement.NoPlace && n.drifted():
 		if pool, resource := n.limitedBy(d); pool != nil {
-			add(report.PodsFitNowhere, string(resource), "spec.limits."+string(resource)+", which prevents a replacement")
+			add(n.limitBlock(pool, resource).Cause())
 		}
 	}
 	return out
@@ -74,15 +76,16 @@ func (n *nodeCase) causes() []scaledown.Cause {
 // poolCauses are the settings of the node's NodePool that block it.
 func (n *nodeCase) poolCauses() (out []scaledown.Cause) {
 	p := n.pool
+	setting := func(failed disruption.Check) scaledown.Cause { return n.block(scaledown.Check(failed)).Cause() }
 	switch {
 	case p == nil:
 		return nil
 	case p.Static():
-		return []scaledown.Cause{{Code: report.StaticNodePool, Name: "spec.replicas of the static NodePool"}}
+		return []scaledown.Cause{setting(disruption.CheckStaticNodePool)}
 	case !p.Object.Disruption().ConsolidateAfter.Set:
-		out = append(out, scaledown.Cause{Code: report.ConsolidationNever, Name: "consolidateAfter: Never"})
+		out = append(out, setting(disruption.CheckConsolidationNever))
 	case p.OnlyEmpty() && n.PodsErr == nil && !n.Empty():
-		out = append(out, scaledown.Cause{Code: report.PolicyWhenEmpty, Name: "consolidationPolicy: WhenEmpty"})
+		out = append(out, setting(disruption.CheckPolicyWhenEmpty))
 	}
 	reasons := []karpenter.Reason{n.disruptionReason()}
 	if n.drifted() {
@@ -90,19 +93,24 @@ func (n *nodeCase) poolCauses() (out []scaledown.Cause) {
 	}
 	for _, reason := range reasons {
 		s, _ := p.stateOf(reason)
-		switch {
+		cause := n.block(scaledown.CheckBudget).Cause()
+		switch cause.Key = string(reason); {
 		case !p.closed(reason):
+			continue
 		case s.Allowance.Err != nil:
-			return append(out, scaledown.Cause{Code: report.BudgetInvalid, Name: "an invalid disruption budget"})
+			cause.Code, cause.Key, cause.Name, cause.Ends = report.BudgetInvalid, "", "an invalid disruption budget", "the budget is corrected"
+			return append(out, cause)
 		case p.IsUsedUp(s):
-			out = append(out, scaledown.Cause{Code: report.BudgetUsedUp, Key: string(reason), Name: fmt.Sprintf("disruption budget for %s is used up", reason)})
+			cause.Code, cause.Name, cause.Ends = report.BudgetUsedUp, fmt.Sprintf("disruption budget for %s is used up", reason), "other disruptions end"
 		case s.changes:
-			out = append(out, scaledown.Cause{Code: report.BudgetZeroNow, Key: string(reason), Name: fmt.Sprintf("disruption budget [%d]: 0 for %s until %s", s.Allowance.DecidedBy[0], reason, p.Clock(s.until))})
+			cause.Code, cause.Until, cause.Ends = report.BudgetZeroNow, s.until, "the window ends"
+			cause.Name = fmt.Sprintf("disruption budget [%d]: 0 for %s until %s", s.Allowance.DecidedBy[0], reason, p.Clock(s.until))
 		case p.Spec.Budgets[s.Allowance.DecidedBy[0]].Schedule != nil: // several windows add up, and a fix may change another one
-			out = append(out, scaledown.Cause{Code: report.BudgetZeroAlways, Key: string(reason), Name: fmt.Sprintf("disruption budgets: always 0 for %s", reason)})
+			cause.Name = fmt.Sprintf("disruption budgets: always 0 for %s", reason)
 		default:
-			out = append(out, scaledown.Cause{Code: report.BudgetZeroAlways, Key: string(reason), Name: fmt.Sprintf("disruption budget [%d]: 0 for %s", s.Allowance.DecidedBy[0], reason)})
+			cause.Name = fmt.Sprintf("disruption budget [%d]: 0 for %s", s.Allowance.DecidedBy[0], reason)
 		}
+		out = append(out, cause)
 	}
 	return out
 }

@@ -10,10 +10,12 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
+	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
 // Cluster is a cluster as Karpenter sees it. It answers any number of questions, one after the other.
@@ -40,7 +42,26 @@ func Of(shared *scaledown.Cluster) *Cluster {
 }
 
 // fixes lists the fixes for blockers.
-func (c *Cluster) fixes() *scaledown.Overlay { return scaledown.Fixes(c.Cluster) }
+func (c *Cluster) fixes() *scaledown.Fixer { return scaledown.FixerOf(c.Cluster) }
+
+// remediesFor are the fixes that the table of blockers has for a check of the pool.
+func (p *Pool) remediesFor(failed disruption.Check) []check.Remedy {
+	return p.fixes().Remedies(scaledown.Block{Check: scaledown.Check(failed), Pool: p.Object})
+}
+
+// block is a check that the node fails, for some of its pods or for none.
+func (n *nodeCase) block(failed scaledown.Check, pods ...*corev1.Pod) scaledown.Block {
+	b := scaledown.Block{Check: failed, Node: n.State, Pods: pods}
+	if n.pool != nil && b.Blocker().Code.Has(report.PoolWide|report.ConsolidationOnly|report.Need) {
+		b.Pool = n.pool.Object
+	}
+	return b
+}
+
+// remediesFor are the fixes that the table of blockers has for a check of the node.
+func remediesFor[C ~string](n *nodeCase, failed C, pods ...*corev1.Pod) []check.Remedy {
+	return n.fixes().Remedies(n.block(scaledown.Check(failed), pods...))
+}
 
 // index sorts the objects by what rules ask them by.
 func (c *Cluster) index() {

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -31,7 +31,7 @@ func consolidationNever(p *Pool) []check.Finding {
 		fmt.Sprintf("NodePool %s never consolidates empty or underutilized nodes: %s.", p.Object.Name, says+detail),
 		p.Field("spec.disruption.consolidateAfter", value, "no node of the NodePool becomes Consolidatable"))
 	f.Because = append(f.Because, p.quotes(unconsolidatable, karpenter.ConsolidationDisabled(p.Object.Name))...)
-	f.Remedies = scaledown.Remedies(scaledown.EnableConsolidation(p.Object))
+	f.Remedies = p.remediesFor(disruption.CheckConsolidationNever)
 	f.Headline = "consolidation is disabled: " + says
 	return []check.Finding{f}
 }

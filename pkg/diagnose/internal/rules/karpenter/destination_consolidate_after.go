@@ -48,7 +48,7 @@ func (n *nodeCase) destinationConsolidateAfter(need *placement.Need, protected [
 		f.Arithmetic += "; the first node that fits the pod becomes a destination at " + check.UTC(until)
 	}
 	f.Figures = []report.Figure{report.FigureCause.Row(fmt.Sprintf("Karpenter moves no pod to a node that had a pod added or removed within consolidateAfter. That lasts until at least %s.", n.Clock(until)))}
-	f.Remedies = n.shorterAt(protected)
+	f.Remedies = n.fixes().Remedies(scaledown.ConstraintBlock(n.State, need))
 	return []check.Finding{f}
 }
 
@@ -58,32 +58,6 @@ func (n *nodeCase) outlastedBy(destinations []*disruption.Node) bool {
 		own := n.timer()
 		return own.State != disruption.TimerRunning || n.nodeOf(to).timer().Ends.After(own.Ends)
 	})
-}
-
-// shorterAt is a consolidateAfter with which all of the nodes take pods now,
-// where they are of one pool.
-func (n *nodeCase) shorterAt(protected []*disruption.Node) []check.Remedy {
-	pool := n.nodeOf(protected[0]).pool
-	shortest, latest := time.Duration(0), ""
-	for i, to := range protected {
-		if n.nodeOf(to).pool != pool {
-			return nil
-		}
-		quiet := n.At.Sub(disruption.TimerOf(pool.Object, to.NodeClaim, n.At).Start)
-		if i == 0 || quiet < shortest {
-			shortest, latest = quiet, to.Name()
-		}
-	}
-	if shortest < time.Second {
-		return nil
-	}
-	return []check.Remedy{{
-		Summary:  fmt.Sprintf("Set consolidateAfter in NodePool %s to %s or less, the time since the last pod event on node %s.", pool.Object.Name, scaledown.Span(shortest.Truncate(time.Second)), latest),
-		Steps:    pool.set(fmt.Sprintf("%ds", int64(shortest/time.Second)), "disruption", "consolidateAfter"),
-		Short:    "shorten consolidateAfter",
-		Effect:   "those nodes become consolidation destinations, and all of this node's pods fit in the simulation",
-		Cautions: report.Warn(report.CautionRestart, "Every node in the NodePool without a pod event for that long becomes consolidatable."),
-	}}
 }
 
 func (n *nodeCase) podsToMove() (pods int) {

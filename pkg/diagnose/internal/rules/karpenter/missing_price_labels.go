@@ -5,20 +5,17 @@ import (
 	"slices"
 	"strings"
 
-	corev1 "k8s.io/api/core/v1"
-
-	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
 func init() { nodeRule(missingPriceLabels, report.MissingPriceLabels) }
 
-var priceLabels = []string{corev1.LabelInstanceTypeStable, karpenter.CapacityTypeLabel, corev1.LabelTopologyZone}
-
 func (n *nodeCase) lacksPriceLabels() bool {
-	return n.weighs() && n.State.Initialized() && slices.ContainsFunc(priceLabels, func(label string) bool { _, has := n.State.Labels()[label]; return !has })
+	return n.weighs() && n.State.Initialized() && slices.ContainsFunc(scaledown.PriceLabels, func(label string) bool { _, has := n.State.Labels()[label]; return !has })
 }
 
 // missingPriceLabels: consolidation leaves out a node whose price it cannot
@@ -29,7 +26,7 @@ func missingPriceLabels(n *nodeCase) []check.Finding {
 	}
 	var missing []string
 	var because []report.Evidence
-	for _, label := range priceLabels {
+	for _, label := range scaledown.PriceLabels {
 		if _, ok := n.State.Labels()[label]; !ok {
 			missing = append(missing, label)
 			because = append(because, n.Field("metadata.labels["+label+"]", "", "absent; needed to look up the node's price"))
@@ -39,21 +36,10 @@ func missingPriceLabels(n *nodeCase) []check.Finding {
 		fmt.Sprintf("Node %s lacks %s, so consolidation skips it: Karpenter cannot look up its price.", n.State.Name(), check.Join(missing)), because...)
 	f.Headline = "Karpenter cannot price the node without " + check.Join(missing)
 	f.Key = strings.Join(missing, ",")
-	f.Remedies = []check.Remedy{n.giveLabels(missing)}
-	return []check.Finding{f}
-}
-
-// giveLabels takes the values from the NodeClaim, which has them from the provider.
-func (n *nodeCase) giveLabels(missing []string) check.Remedy {
-	values := map[string]string{}
-	for _, label := range missing {
-		value := n.State.NodeClaim.Labels[label]
-		if value == "" {
-			return check.Remedy{Summary: "Find out what removed the labels. The cloud provider sets them when the node joins."}
-		}
-		values[label] = value
+	if f.Remedies = remediesFor(n, disruption.CheckInstanceTypeNotFound); len(f.Remedies) == 0 {
+		f.Remedies = []check.Remedy{{Summary: "Find out what removed the labels. The cloud provider sets them when the node joins."}}
 	}
-	return check.Remedy{Summary: "Restore the node's labels from its NodeClaim.", Steps: change.Label(change.Node(n.State.Node.Name), values), Effect: "consolidation can then evaluate the node"}
+	return []check.Finding{f}
 }
 
 // weighs: consolidation weighs the node's price. It does not for empty nodes,

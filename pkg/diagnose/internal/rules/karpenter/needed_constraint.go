@@ -2,9 +2,6 @@ package karpenter
 
 import (
 	"fmt"
-	"slices"
-
-	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
@@ -22,7 +19,7 @@ func (n *nodeCase) constrained(d *need) []check.Finding {
 	switch c.Kind {
 	case placement.BySpread:
 		f = n.needFinding(report.TopologySpreadFloor, d)
-		f.Key, f.Remedies = workload, n.raiseMaxSkew(d.Pod, c.Key)
+		f.Key, f.Remedies = workload, n.fixes().Remedies(scaledown.ConstraintBlock(n.State, d.Need))
 	case placement.ByPodAntiAffinity:
 		f = n.needFinding(report.AntiAffinityFloor, d)
 		f.Key = workload
@@ -41,33 +38,12 @@ func (n *nodeCase) constrained(d *need) []check.Finding {
 	if c.Preferred {
 		f.Reason, f.Severity = "Preferred", report.Info
 		f.Summary += " Karpenter treats a preference as required if a new node could satisfy it."
-		f.Remedies = scaledown.Remedies(n.fixes().IgnorePreferences())
+		f.Remedies = remediesFor(n, scaledown.CheckPreference)
 	}
 	if len(f.Remedies) == 0 || len(f.Remedies[0].Steps) > 0 {
 		f.Remedies = append(f.Remedies, keep(d))
 	}
 	return []check.Finding{f}
-}
-
-// raiseMaxSkew allows another domain to take every pod of the workload that the node has.
-func (n *nodeCase) raiseMaxSkew(pod *corev1.Pod, key string) []check.Remedy {
-	i := slices.IndexFunc(pod.Spec.TopologySpreadConstraints, func(c corev1.TopologySpreadConstraint) bool { return c.TopologyKey == key })
-	if i < 0 {
-		return nil
-	}
-	skew := int64(pod.Spec.TopologySpreadConstraints[i].MaxSkew)
-	for _, other := range n.State.Pods {
-		if scaledown.WorkloadName(other) == scaledown.WorkloadName(pod) {
-			skew++
-		}
-	}
-	if key != corev1.LabelHostname {
-		skew++ // the domain that the pods leave counts too
-	}
-	return []check.Remedy{n.PatchTemplate(pod, scaledown.SpreadPatch(pod, key, "maxSkew", skew), check.Remedy{
-		Summary: fmt.Sprintf("If availability allows, raise maxSkew of the topology spread over %s to %d.", check.Cut(key, 100), skew),
-		Short:   fmt.Sprint("raise maxSkew to ", skew),
-		Effect:  "ScheduleAnyway alone may not help: by default Karpenter treats it as required if a new node could satisfy it"})}
 }
 
 func (n *nodeCase) volumeZone(d *need) check.Finding {

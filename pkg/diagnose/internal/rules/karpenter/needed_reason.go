@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/api/resource"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
@@ -34,7 +33,7 @@ func (n *nodeCase) reasonFinding(d *need) check.Finding {
 	case placement.SpotToSpotOff:
 		f = n.needFinding(report.SpotToSpotBarred, d)
 		if f.Reason = "SpotToSpotDisabled"; !n.gateIsMoot(d) || !scaledown.Settable(n.Cluster.Cluster, support.SpotToSpot) {
-			f.Remedies = scaledown.Remedies(n.fixes().EnableSpotToSpot())
+			f.Remedies = remediesFor(n, d.why)
 		}
 	case placement.TooFewSpot:
 		f = n.needFinding(report.SpotToSpotBarred, d)
@@ -44,7 +43,7 @@ func (n *nodeCase) reasonFinding(d *need) check.Finding {
 	case placement.BelowThreshold:
 		f = n.needFinding(report.BalancedScoreBelow, d)
 		if n.pool != nil {
-			f.Remedies = scaledown.Remedies(scaledown.ConsolidateUnderutilized(n.pool.Object))
+			f.Remedies = remediesFor(n, d.why)
 		}
 	default:
 		f = n.needFinding(report.NoCheaperReplacement, d)
@@ -54,7 +53,7 @@ func (n *nodeCase) reasonFinding(d *need) check.Finding {
 		n.excludedByRequirement(&f, d)
 	}
 	if preferred {
-		f.Remedies = append(f.Remedies, scaledown.Remedies(n.fixes().IgnorePreferences())...)
+		f.Remedies = append(f.Remedies, remediesFor(n, scaledown.CheckPreference)...)
 	}
 	f.Remedies = append(f.Remedies, keep(d))
 	return f
@@ -115,9 +114,9 @@ func (n *nodeCase) podsFitNowhere(d *need) check.Finding {
 		limit := pool.Object.Spec.Limits[name]
 		f.Reason, f.Key, f.ShortFix = limitsExceeded, string(name), ""
 		f.Because = append(f.Because, pool.Field("spec.limits."+string(name), limit.String(), "Karpenter launches no node that would exceed this limit"))
-		total := pool.capacity(name, resource.Quantity{})
+		total := n.fixes().Used(pool.Object, name)
 		f.Arithmetic = strings.TrimPrefix(fmt.Sprintf("%s; %s of NodePool %s: its nodes have %s of the limit of %s", f.Arithmetic, name, pool.Object.Name, &total, &limit), "; ")
-		f.Remedies = []check.Remedy{n.raiseLimit(pool, name), keep(d)}
+		f.Remedies = append(n.fixes().Remedies(n.limitBlock(pool, name)), keep(d))
 		return f
 	}
 	if d.Need != nil {
@@ -150,10 +149,7 @@ func (n *nodeCase) nameNoFit(f *check.Finding, d *need) {
 		f.Reason, f.ShortFix = "VolumeZone", "allow the volume's zone"
 	case placement.ByNodeAffinity:
 		f.Reason, f.Key, f.ShortFix = "NodeAffinity", c.Key, "loosen the node selector"
-		if value, selected := d.Pod.Spec.NodeSelector[c.Key]; selected {
-			f.Remedies = []check.Remedy{n.PatchTemplate(d.Pod, change.Field(nil, "nodeSelector", c.Key), check.Remedy{
-				Summary: fmt.Sprintf("If %s can run elsewhere, remove its nodeSelector %s=%s.", scaledown.WorkloadName(d.Pod), check.Cut(c.Key, 100), check.Cut(value, 60))})}
-		}
+		f.Remedies = n.fixes().Remedies(scaledown.ConstraintBlock(n.State, d.Need))
 	case "":
 		f.Reason, f.ShortFix = "NoOtherNode", "add capacity for the pod"
 	default:
@@ -175,45 +171,14 @@ func (n *nodeCase) limitedBy(d *need) (*Pool, corev1.ResourceName) {
 	}
 	// The event does not name the resource: it is one of which another node like this would be too much.
 	for _, name := range sortedResources(n.pool.Object.Spec.Limits) {
-		if with := n.pool.capacity(name, n.capacity(name)); with.Cmp(n.pool.Object.Spec.Limits[name]) > 0 {
+		with := n.fixes().Used(n.pool.Object, name)
+		if with.Add(scaledown.CapacityOf(n.State, name)); with.Cmp(n.pool.Object.Spec.Limits[name]) > 0 {
 			return n.pool, name
 		}
 	}
 	return nil, ""
 }
 
-// raiseLimit leaves a whole node of this size: a limit counts the capacity of nodes, not the requests of pods. A node that is being
-// replaced no longer counts, so a NodePool above its limit only needs what it has.
-func (n *nodeCase) raiseLimit(pool *Pool, name corev1.ResourceName) check.Remedy {
-	limit := pool.capacity(name, resource.Quantity{})
-	if pool != n.pool || limit.Cmp(pool.Object.Spec.Limits[name]) <= 0 {
-		limit.Add(n.capacity(name))
-	}
-	return scaledown.RaiseLimits(pool.Object, corev1.ResourceList{name: limit}).Remedy
-}
-
-func (n *nodeCase) capacity(name corev1.ResourceName) resource.Quantity {
-	switch {
-	case name == nodesResource:
-		return *resource.NewQuantity(1, resource.DecimalSI)
-	case n.State.Node == nil:
-		return n.State.NodeClaim.Status.Capacity[name]
-	}
-	return n.State.Node.Status.Capacity[name]
-}
-
-// capacity is that of the pool's nodes that stay, plus more.
-func (p *Pool) capacity(name corev1.ResourceName, more resource.Quantity) resource.Quantity {
-	sum, known := p.capacities[name]
-	if !known {
-		for _, node := range p.Members {
-			if !node.MarkedForDeletion() {
-				sum.Add(p.nodeOf(node).capacity(name))
-			}
-		}
-		p.capacities[name] = sum
-	}
-	sum = sum.DeepCopy()
-	sum.Add(more)
-	return sum
+func (n *nodeCase) limitBlock(pool *Pool, name corev1.ResourceName) scaledown.Block {
+	return scaledown.Block{Check: scaledown.Check(placement.ByLimits), Node: n.State, Pool: pool.Object, Key: string(name)}
 }

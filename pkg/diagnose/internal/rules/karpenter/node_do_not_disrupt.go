@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -26,7 +25,7 @@ func nodeDoNotDisrupt(n *nodeCase) []check.Finding {
 		proof = n.Field(field, "true", proof.Means)
 	}
 	f := check.NewFinding(report.NodeDoNotDisrupt, report.Proven, n.Subject(), "", proof)
-	f.Remedies = scaledown.Remedies(n.fixes().UnprotectNode(n.State)...)
+	f.Remedies = remediesFor(n, disruption.CheckNodeDoNotDisrupt)
 	if n.fixes().InheritsDoNotDisrupt(n.State) {
 		from = ", inherited from the template of NodePool " + n.pool.Object.Name
 		f.Because = append(f.Because, n.pool.Field("spec.template.metadata.annotations["+key+"]", "true", "every new NodeClaim and node inherits it"))

@@ -145,9 +145,9 @@ func (n *nodeCase) waitsFor() (signatures.Match, bool) {
 }
 
 func (n *nodeCase) initialize() []check.Remedy {
-	if fix, dead := n.fixes().DeleteDead(n.State); dead {
-		fix.Warn(report.CautionNote, "If new nodes fail to initialize too, explain one of them for the cause.")
-		return scaledown.Remedies(fix)
+	if dead := remediesFor(n, scaledown.CheckDeadNode); len(dead) > 0 {
+		dead[0].Warn(report.CautionNote, "If new nodes fail to initialize too, explain one of them for the cause.")
+		return dead
 	}
 	var out []check.Remedy
 	for _, t := range n.leftTaints() {

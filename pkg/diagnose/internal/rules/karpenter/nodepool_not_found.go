@@ -42,7 +42,7 @@ func nodePoolNotFound(n *nodeCase) []check.Finding {
 		f.Remedies = []check.Remedy{{Summary: "Label the node with the name of its NodePool. No object records which NodePool that was."}}
 		if pool := n.State.NodeClaim.Labels[karpenter.NodePoolLabel]; pool != "" && n.State.Node != nil {
 			f.Because = append(f.Because, n.claimField("metadata.labels["+karpenter.NodePoolLabel+"]", pool, "the correct value of the node's label"))
-			f.Remedies = []check.Remedy{{Summary: "Restore the node's NodePool label.", Steps: change.Label(change.Node(n.State.Node.Name), map[string]string{karpenter.NodePoolLabel: pool}), Effect: "the node belongs to its NodePool again"}}
+			f.Remedies = remediesFor(n, disruption.CheckNoNodePoolLabel)
 		}
 		return []check.Finding{f}
 	case n.pool == nil:

@@ -78,7 +78,7 @@ func podDoNotDisrupt(n *nodeCase) []check.Finding {
 	}
 	f.Because = append(f.Because, n.blockedEvent("pod has \"karpenter.sh/do-not-disrupt\" annotation")...)
 	if len(pods) > 0 {
-		f.Reason, f.Key, f.Remedies = "PodAnnotated", scaledown.WorkloadName(pods[0]), scaledown.Remedies(n.fixes().UnprotectPods(pods)...)
+		f.Reason, f.Key, f.Remedies = "PodAnnotated", scaledown.WorkloadName(pods[0]), remediesFor(n, disruption.CheckPodDoNotDisrupt, pods...)
 	}
 	return []check.Finding{f}
 }

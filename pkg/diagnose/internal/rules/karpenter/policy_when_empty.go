@@ -35,7 +35,7 @@ func policyWhenEmpty(p *Pool) []check.Finding {
 		fmt.Sprintf("NodePool %s consolidates only empty nodes (consolidationPolicy WhenEmpty), and %d of its %s have pods to move: %s.", p.Object.Name, len(busy), check.Plural(len(p.Members), "node"), scaledown.Some(busy)),
 		p.Field("spec.disruption.consolidationPolicy", string(karpenter.WhenEmpty), "nodes with pods to reschedule are never consolidated, however underutilized"))
 	f.Because = append(f.Because, p.quotes(unconsolidatable, karpenter.PolicyWhenEmpty(p.Object.Name, p.Release.Rules))...)
-	f.Remedies = scaledown.Remedies(scaledown.ConsolidateUnderutilized(p.Object))
+	f.Remedies = p.remediesFor(disruption.CheckPolicyWhenEmpty)
 	f.Headline = fmt.Sprintf("consolidationPolicy is WhenEmpty, and %d of %d nodes run pods", len(busy), len(p.Members))
 	return []check.Finding{f}
 }
@@ -63,7 +63,7 @@ func nodePolicyWhenEmpty(n *nodeCase) []check.Finding {
 		fmt.Sprintf("%s is not empty, and NodePool %s consolidates only empty nodes (consolidationPolicy WhenEmpty): %s would have to be moved, %s.", n.Title(), n.pool.Object.Name, check.Plural(len(pods), "pod"), scaledown.Some(pods)),
 		n.pool.Field("spec.disruption.consolidationPolicy", string(karpenter.WhenEmpty), "nodes with pods to reschedule are never consolidated, however underutilized"))
 	f.Because = append(append(f.Because, because...), n.quote(unconsolidatable, karpenter.PolicyWhenEmpty(n.pool.Object.Name, n.Release.Rules))...)
-	f.Remedies = scaledown.Remedies(scaledown.ConsolidateUnderutilized(n.pool.Object))
+	f.Remedies = remediesFor(n, disruption.CheckPolicyWhenEmpty)
 	f.Headline = "consolidationPolicy is WhenEmpty, and the node runs " + check.Plural(len(pods), "pod")
 	return []check.Finding{f}
 }

@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	corev1 "k8s.io/api/core/v1"
-
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
@@ -100,7 +98,7 @@ func (c *Cluster) poolOf(pool *karpenter.NodePool) *Pool {
 			nodes = append(nodes, n)
 		}
 	}
-	p := &Pool{Cluster: c, Object: pool, At: scaledown.BudgetsAt(c.Cluster, pool.Name), Members: nodes, Spec: budget.NewPool(pool.Disruption()), capacities: corev1.ResourceList{}}
+	p := &Pool{Cluster: c, Object: pool, At: scaledown.BudgetsAt(c.Cluster, pool.Name), Members: nodes, Spec: budget.NewPool(pool.Disruption())}
 	p.States = p.evaluate()
 	c.pools[pool.Name] = p
 	return p

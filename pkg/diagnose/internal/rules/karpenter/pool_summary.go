@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
@@ -16,7 +18,7 @@ func (n *nodeCase) count(t *scaledown.Tally, found []check.Finding) {
 		return
 	}
 	v := n.summary()
-	cpus := n.capacity("cpu")
+	cpus := scaledown.CapacityOf(n.State, corev1.ResourceCPU)
 	t.Add(v, cpus.AsApproximateFloat64())
 	if n.drifted() && !n.going() {
 		t.Drifted++

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	"k8s.io/apimachinery/pkg/types"
 
@@ -30,13 +31,15 @@ func severalPDBs(n *nodeCase) []check.Finding {
 	var because []report.Evidence
 	var remedies []check.Remedy
 	told := map[string]bool{}
-	ofPods := make([][]*policyv1.PodDisruptionBudget, len(blockers))
-	for i, b := range blockers {
+	var pods []*corev1.Pod
+	for _, b := range blockers {
+		if pod := n.PodNamed(b.Pod.Namespace, b.Pod.Name); pod != nil {
+			pods = append(pods, pod)
+		}
 		var names []string
 		for _, key := range b.PDBs {
 			names = append(names, key.String())
 			pdb := n.pdbNamed(key.Namespace, key.Name)
-			ofPods[i] = append(ofPods[i], pdb)
 			if told[key.String()] || pdb == nil || len(told) >= scaledown.MostPods {
 				continue
 			}
@@ -56,7 +59,7 @@ func severalPDBs(n *nodeCase) []check.Finding {
 	f := check.NewFinding(report.SeveralPDBs, report.Proven, n.Subject(),
 		fmt.Sprintf("%s is blocked by pods that more than one PodDisruptionBudget selects; the eviction API always rejects such pods: %s.", n.Title(), scaledown.Some(texts)), because...)
 	f.Because = append(f.Because, n.blockedEvent("multiple PDBs")...)
-	f.Remedies = append(scaledown.Remedies(n.fixes().DropDuplicates(ofPods...)...), remedies...)
+	f.Remedies = append(remediesFor(n, disruption.CheckSeveralPDBs, pods...), remedies...)
 	f.Key = n.overlappingPDBs()
 	f.Headline = scaledown.OfPods(held, "has", "have") + " multiple PodDisruptionBudgets and cannot be evicted"
 	return []check.Finding{f}

@@ -151,7 +151,7 @@ func (p churning) outlastCycle() []check.Remedy {
 		return p.checked(r, p.Idle)
 	}
 	how, settable := scaledown.HowToSet(p.cluster, support.Feature(autoscaler.FlagUnneededTime), text)
-	switch r.Steps = scaledown.SetAutoscalerFlag(p.cluster, autoscaler.FlagUnneededTime, scaledown.Span(wait), text); {
+	switch r.Steps = scaledown.SetAutoscalerFlag(p.cluster, autoscaler.FlagUnneededTime, scaledown.Span(wait), text, check.Remedy{}).Steps; {
 	case !settable:
 		return []check.Remedy{{Summary: fmt.Sprintf("Raise the node group's minimum size to %d while the load recurs: the provider has no setting for the timer.", p.Size), Short: "raise the minimum size"}}
 	case r.Steps == nil:

@@ -1,4 +1,4 @@
-package diagnose
+package answers
 
 import (
 	"encoding/json"
@@ -8,13 +8,15 @@ import (
 	"strings"
 	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// maxVariants bounds the distinct sets of edits that one [Removal] simulates, because each costs a pass over the cluster.
+// maxVariants bounds the distinct sets of edits that one [Cluster] simulates, because each costs a pass over the cluster.
 // The first questions get them, so a command about one node or NodePool checks its own fixes.
 const maxVariants = 8
 
@@ -25,49 +27,69 @@ const (
 	karpenterVariantObjects = 10_000
 )
 
-func (r *Removal) variantLimit() int {
+func (c *Cluster) variantLimit() int {
 	objects := variantObjects
-	if len(r.Karpenter.Pools) > 0 || !r.Autoscaler().Runs() {
+	if len(c.Karpenter.Pools) > 0 || !c.Autoscaler().Runs() {
 		objects = karpenterVariantObjects
 	}
-	return max(maxVariants, min(objects/(1+len(r.Pods)+len(r.Nodes)), maxVariants*len(r.Nodes)))
+	return max(maxVariants, min(objects/(1+len(c.Pods)+len(c.Nodes)), maxVariants*len(c.Nodes)))
 }
 
 var errTooManyFixes = errors.New("too many fixes")
 
-// variant is the cluster after the edits. Many nodes have the same fix, which is simulated once.
-func (r *Removal) variant(edits []change.Edit) (*Removal, error) {
-	key, err := json.Marshal(edits)
-	if after := r.variants[string(key)]; after != nil || err != nil {
-		return after, err
-	}
-	if len(r.variants) >= r.variantLimit() {
-		return nil, errTooManyFixes
-	}
-	cluster, err := r.After(edits)
+// variant is the cluster after the edits that key encodes.
+type variant struct {
+	key string
+	*Cluster
+}
+
+// after returns the cluster with some edits. Many nodes have the same fix, so recent variants are kept as far as their size allows.
+func (c *Cluster) after(edits []change.Edit) (*Cluster, error) {
+	encoded, err := json.Marshal(edits)
 	if err != nil {
 		return nil, err
 	}
-	r.variants[string(key)] = removalOf(cluster)
-	return r.variants[string(key)], nil
+	key := string(encoded)
+	if i := slices.IndexFunc(c.variants, func(v variant) bool { return v.key == key }); i >= 0 {
+		return c.variants[i].Cluster, nil
+	}
+	if !c.checked[key] && len(c.checked) >= c.variantLimit() {
+		return nil, errTooManyFixes
+	}
+	if len(c.variants) > 0 && (len(c.variants)+1)*(len(c.Pods)+len(c.Nodes)) > variantObjects {
+		c.variants = slices.Delete(c.variants, 0, 1)
+	}
+	edited, err := scaledown.AfterFix(c.Cluster, edits)
+	if err != nil {
+		return nil, err
+	}
+	c.checked[key], c.variants = true, append(c.variants, variant{key, Of(edited)})
+	return c.variants[len(c.variants)-1].Cluster, nil
 }
 
+// scope is what a fix has to achieve beyond ending its finding.
+type scope int
+
+const (
+	// forSubject: to free the finding's node, if it has one.
+	forSubject scope = iota
+	// forPool: to make the cluster smaller.
+	forPool
+)
+
 // checkOtherFixes checks the fixes of all findings that have not been checked. about is the Node or NodePool that was asked about.
-func (r *Removal) checkOtherFixes(about report.Subject, findings []check.Finding) {
+func (c *Cluster) checkOtherFixes(about report.Subject, findings []check.Finding) {
 	for i := range findings {
-		r.checkFix(about, &findings[i], findings[i].Severity != report.Info, nil)
+		c.checkFix(about, &findings[i], findings[i].Severity != report.Info, forSubject)
 		findings[i].Remedies = slices.Clone(findings[i].Remedies) // findings can share them
 		for j, remedy := range findings[i].Remedies {
-			findings[i].Remedies[j] = scaledown.WithBudgets(r.Cluster, remedy)
+			findings[i].Remedies[j] = scaledown.WithBudgets(c.Cluster, remedy)
 		}
 	}
 }
 
-// effect completes the check of a fix that clears its finding.
-type effect func(after *Removal, out *report.Check)
-
 // checkFix checks the remedies of a finding in order, up to the first that does not fail, which is the one that is shown.
-func (r *Removal) checkFix(about report.Subject, f *check.Finding, shown bool, complete effect) {
+func (c *Cluster) checkFix(about report.Subject, f *check.Finding, shown bool, goal scope) {
 	if !scaledown.Simulated(*f) {
 		return
 	}
@@ -82,7 +104,7 @@ func (r *Removal) checkFix(about report.Subject, f *check.Finding, shown bool, c
 		case !shown:
 			remedy.Check = &report.Check{Outcome: report.NotChecked, Reason: "NotShown", Detail: "Only the first fix of the answer and of each warning is checked."}
 		default:
-			remedy.Check = r.simulate(about, *f, remedy.Steps.Edits(), complete)
+			remedy.Check = c.simulate(about, *f, remedy.Steps.Edits(), goal)
 		}
 		if shown && len(remedy.Steps) > 0 && !check.Failed(*remedy) {
 			shown = false
@@ -91,21 +113,21 @@ func (r *Removal) checkFix(about report.Subject, f *check.Finding, shown bool, c
 }
 
 // simulate applies the edits and runs the rules again.
-func (r *Removal) simulate(about report.Subject, f check.Finding, edits []change.Edit, complete effect) *report.Check {
-	after, err := r.variant(edits)
+func (c *Cluster) simulate(about report.Subject, f check.Finding, edits []change.Edit, goal scope) *report.Check {
+	after, err := c.after(edits)
 	switch {
 	case errors.Is(err, errTooManyFixes):
 		return &report.Check{Outcome: report.NotChecked, Reason: scaledown.ReasonTooManyFixes,
-			Detail: fmt.Sprintf("One command checks its first %d fixes. To check this one, run: %s", r.variantLimit(), change.Plugin("explain", strings.ToLower(about.Kind), about.Name))}
+			Detail: fmt.Sprintf("One command checks its first %d fixes. To check this one, run: %s", c.variantLimit(), change.Plugin("explain", strings.ToLower(about.Kind), about.Name))}
 	case err != nil:
 		return &report.Check{Outcome: report.NotChecked, Reason: "EditDoesNotApply", Detail: "The change does not apply to the collected objects: " + check.Clip(err.Error()) + "."}
 	}
 	var found []check.Finding
 	switch {
 	case about.Kind == "Node":
-		found = after.ofNode(about.Name)
+		found = after.OfNode(about.Name)
 	case f.Code.Has(report.Budgeted):
-		result, _ := after.ofBudgets(about.Name)
+		result, _ := after.OfBudgets(about.Name)
 		found = result.Findings
 	default:
 		found = after.karpenter.Settings(about.Name)
@@ -113,26 +135,26 @@ func (r *Removal) simulate(about report.Subject, f check.Finding, edits []change
 	check.Order(found)
 
 	out := remains(f, found)
-	if about.Kind == "Node" {
-		r.nodeEffect(after, about.Name, f, found, out)
+	if about.Kind == "Node" && out.Outcome == report.Clears && scaledown.Blocks(f) {
+		c.checkNode(after, about.Name, f, found, out)
 	}
-	if complete != nil && out.Outcome == report.Clears {
-		complete(after, out)
+	if goal == forPool && out.Outcome == report.Clears {
+		c.checkPool(after, out)
 	}
-	out.Detail = r.simulated(edits, scaledown.Fixes(after.Cluster).Starts()) + out.Detail
+	c.noteAssumptions(out, edits, scaledown.Fixes(after.Cluster).Starts())
 	return out
 }
 
-// simulated says what the simulation of some edits assumed. starts is when the budget window opens that it was run in, if any.
-func (r *Removal) simulated(edits []change.Edit, starts time.Time) string {
+// noteAssumptions says what the simulation of some edits assumed. starts is the later time at which it was run, if any.
+func (c *Cluster) noteAssumptions(out *report.Check, edits []change.Edit, starts time.Time) {
 	text := "Simulated"
 	if !starts.IsZero() {
-		text += " from " + r.Clock(starts)
+		out.From, text = new(metav1.NewTime(starts)), text+" from "+c.Clock(starts)
 	}
 	if slices.ContainsFunc(edits, scaledown.Scales) {
 		text += " with the new replica ready"
 	}
-	return text + ": "
+	out.Detail = text + ": " + out.Detail
 }
 
 // remains says whether the finding is gone, and what else blocks.

@@ -1,4 +1,4 @@
-package diagnose
+package answers
 
 import (
 	"cmp"
@@ -17,7 +17,7 @@ func describePool(about string, pool *report.PoolSummary, findings []check.Findi
 	f := findings[lead]
 	blocked := blockedBy(pool, f.Code)
 	headline := ""
-	switch format := scaledown.BlockerHeadline(f.Code); {
+	switch format := scaledown.HeadlineFor(f.Code); {
 	case format != "" && blocked > 0:
 		headline, out.Figures = fmt.Sprintf(format, of(blocked)), nil
 	case scaledown.HoldsForWholePool(f):
@@ -25,6 +25,9 @@ func describePool(about string, pool *report.PoolSummary, findings []check.Findi
 	case f.Code.Has(report.Need) && scaledown.NeededNodes(pool) > 0:
 		needed := scaledown.NeededNodes(pool)
 		headline, out.Figures = of(needed)+check.Verb(needed, " is", " are")+" needed with current requests and settings", nil
+		if hasStep(f) && f.Subject.Kind == "Node" {
+			headline = of(needed) + check.Verb(needed, " stays", " stay") + " because of current requests and settings"
+		}
 		if f.Subject.Kind == "Node" && mayFreeNodes(out.Remedies) {
 			out.Figures = slices.DeleteFunc(slices.Clone(f.Figures), func(row report.Figure) bool { return !row.Essential() })
 		}

@@ -1,4 +1,4 @@
-package diagnose
+package answers
 
 import (
 	"fmt"
@@ -17,11 +17,11 @@ func keptByPods(f check.Finding) bool {
 }
 
 // nameKeepers adds the few workloads that keep a node to its answer, and says if an idle one is all that does.
-func (r *Removal) nameKeepers(v report.NodeVerdict, d *check.Draft) {
+func (c *Cluster) nameKeepers(v report.NodeVerdict, d *check.Draft) {
 	if !keptByPods(d.Finding) {
 		return
 	}
-	n := r.NodeNamed(v.Name)
+	n := c.NodeNamed(v.Name)
 	keepers := scaledown.Keepers(n, v)
 	if len(keepers) == 0 {
 		return
@@ -30,22 +30,22 @@ func (r *Removal) nameKeepers(v report.NodeVerdict, d *check.Draft) {
 	if !d.Code.Has(report.Need) || held { // a lack of capacity lists the largest requests already
 		addFigure(d, report.Figure{Name: "runs", Text: "only " + keepersText(keepers)})
 	}
-	if len(keepers) > 1 || !scaledown.UserScales(r.Cluster, keepers[0].Pods[0]) {
+	if len(keepers) > 1 || !scaledown.UserScales(c.Cluster, keepers[0].Pods[0]) {
 		return
 	}
-	if used, idle := plan.IdleCPU(r.Cluster, keepers[0].Pods); idle && scaledown.GoesWhenEmpty(n) {
+	if used, idle := plan.IdleCPU(c.Cluster, keepers[0].Pods); idle && scaledown.GoesWhenEmpty(n) {
 		addFigure(d, report.Figure{Name: "idle", Text: fmt.Sprintf("%s uses %s CPU here in one sample. Scaled to 0, it leaves the node empty, and the autoscaler removes it.", check.Cut(keepers[0].Name, 120), used)})
 	}
 }
 
 // namePoolKeepers names the workloads that alone keep at least a third of a pool's nodes. In a pool of up to three, that is one node.
-func (r *Removal) namePoolKeepers(pool *report.PoolSummary, lead check.Finding, d *check.Draft) {
+func (c *Cluster) namePoolKeepers(pool *report.PoolSummary, lead check.Finding, d *check.Draft) {
 	if !keptByPods(lead) {
 		return
 	}
 	counts := map[string]int{}
 	for _, v := range pool.Nodes {
-		n := r.NodeNamed(v.Name)
+		n := c.NodeNamed(v.Name)
 		if n == nil || (v.Verdict != report.FateBlocked && v.Verdict != report.FateNeeded) {
 			continue
 		}

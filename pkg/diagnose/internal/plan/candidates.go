@@ -1,0 +1,142 @@
+package plan
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// tier says how readily the search makes a change.
+type tier int
+
+const (
+	// routine changes are those that the table of blockers marks as planned, and lower requests.
+	routine tier = iota
+	// unusual ones are right only for some workloads, such as another replica of a StatefulSet.
+	unusual
+	// lastResort ones lift a protection that may have a good reason. A plan has them only if it has no other step.
+	lastResort
+)
+
+// proposal is one change that the search may make.
+type proposal struct {
+	// target names the object, and action says what is done to it.
+	target, action string
+	// advice is the sentence of explain, if it has one.
+	advice   string
+	risk     report.Risk
+	tier     tier
+	cautions report.Cautions
+	// setting marks a change of a NodePool or an autoscaler that needs no workload's owner.
+	setting bool
+	// irreplaceable marks one that lets the autoscaler evict a pod with data, of a Job, of an operator or without a controller.
+	irreplaceable bool
+	// steps are built for the world that they apply to, since an earlier fix may have changed the same list; none where there is
+	// nothing to change.
+	steps func(*world) change.Steps
+
+	// lifts is the blocker, or with forNeed the need, that it was made for. Lower requests have a sizing instead.
+	lifts   scaledown.Cause
+	forNeed bool
+	sizing  *sizing
+	// next is the fix to use in its place if it does not help.
+	next *proposal
+}
+
+func (f *proposal) summary() string { return f.target + ": " + f.action }
+
+// candidates turns the fixes in the table of blockers into proposals for one world, each once.
+type candidates struct {
+	facts     *scaledown.Cluster
+	fixer     *scaledown.Fixer
+	byBlock   map[scaledown.BlockID][]*proposal
+	bySummary map[string]*proposal
+}
+
+func (s *search) candidatesAt(o *outcome) *candidates {
+	fixer := scaledown.NewFixer(&o.world.Overlay)
+	fixer.Sizes, fixer.Windows = map[string]int{}, s.Windows
+	for _, pool := range o.Pools {
+		fixer.Sizes[pool.Name] = pool.Settled.Nodes
+	}
+	if s.node == "" { // one node is no reason for a flag that exposes the pods of all
+		_, fixer.Groups = o.verdicts()
+	}
+	return &candidates{facts: s.facts, fixer: fixer, byBlock: map[scaledown.BlockID][]*proposal{}, bySummary: map[string]*proposal{}}
+}
+
+// of returns the proposals that lift a block, the most routine first. A block that ends by itself has none.
+func (c *candidates) of(b scaledown.Block, isNeed bool) []*proposal {
+	if !b.Until.IsZero() || b.Blocker().Fixes == nil {
+		return nil
+	}
+	id := c.fixer.ID(b)
+	all, known := c.byBlock[id]
+	if known {
+		return all
+	}
+	for _, option := range c.fixer.Options(c.fixer.ForWorkload(b)) {
+		if f := c.proposalOf(option); f != nil {
+			if f.lifts, f.forNeed = b.Cause(), isNeed; option.CoversAll {
+				f.lifts.Object = f.target
+			}
+			all = append(all, f)
+		}
+	}
+	slices.SortStableFunc(all, func(a, b *proposal) int { return cmp.Compare(a.tier, b.tier) })
+	for i, f := range slices.Backward(all) {
+		if i+1 < len(all) && all[i+1].tier == f.tier {
+			f.next = all[i+1]
+		}
+		all[i] = cmp.Or(c.bySummary[f.summary()], f)
+		c.bySummary[f.summary()] = all[i]
+	}
+	c.byBlock[id] = all
+	return all
+}
+
+// proposalOf is nil for advice, and for an edit whose effect is not simulated or that the cluster's provider would revert.
+func (c *candidates) proposalOf(option scaledown.FixOption) *proposal {
+	edits := option.Steps.Edits()
+	deletesPod := slices.ContainsFunc(edits, func(e change.Edit) bool { return e.Kind == "Pod" && e.Type == change.TypeDelete })
+	rejected := option.Check != nil && option.Check.Outcome != report.Clears && option.Check.Outcome != report.Admissible
+	if len(edits) == 0 || deletesPod || rejected || scaledown.EditsAddon(c.facts, option.Steps) {
+		return nil
+	}
+	r := scaledown.ToWriter(c.facts, option.Remedy)
+	f := &proposal{advice: r.Summary, risk: cmp.Or(r.Risk, report.Protection), cautions: r.Cautions,
+		target: cmp.Or(option.Target, edits[len(edits)-1].Object.String()), action: cmp.Or(option.Action, r.Short, strings.TrimSuffix(r.Summary, ".")),
+		steps: func(*world) change.Steps { return r.Steps }}
+	f.setting = f.risk.Rank() <= report.ClusterSetting.Rank() && scaledown.OnlySettings(c.facts, edits)
+	if option.Rebuild != nil {
+		f.steps = func(w *world) change.Steps {
+			return scaledown.ToWriter(c.facts, check.Remedy{Steps: option.Rebuild(&w.Overlay)}).Steps
+		}
+	}
+	if onlyPods := edits[len(edits)-1].Kind == "Pod"; onlyPods && len(edits) == 1 { // its siblings get fixes of their own
+		f.target = edits[0].Object.String()
+	}
+	switch f.irreplaceable = !option.Planned && (c.fixer.ExposesIrreplaceable(edits) || r.Cautions.Has(report.CautionDataLoss)); {
+	case option.Planned:
+	case f.irreplaceable, f.risk.Rank() >= report.WeakerPDB.Rank():
+		f.tier = lastResort
+	default:
+		f.tier = unusual
+	}
+	return f
+}
+
+func appendNew(fixes []*proposal, more ...*proposal) []*proposal {
+	fixes = slices.Clip(fixes)
+	for _, f := range more {
+		if !slices.ContainsFunc(fixes, func(have *proposal) bool { return have.target == f.target && have.action == f.action }) {
+			fixes = append(fixes, f)
+		}
+	}
+	return fixes
+}

@@ -1,0 +1,173 @@
+package plan
+
+import (
+	"math"
+	"strings"
+	"sync"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
+)
+
+// limits bound how much the search tries. They are lower in a large cluster, where each simulation costs more.
+type limits struct {
+	// singleMoves is how many moves of one level are tried one by one. More are tried as one.
+	singleMoves int
+	// followUps is how many unblocking moves are simulated to find out what else their nodes need.
+	followUps int
+	// trims is how many fixes of a plan are each left out, to see whether it needs them.
+	trims int
+	// postpone puts off the moves that are unlikely to help until nothing else does: those that failed before the last step, and
+	// the mild fixes for the needs of a node that is still blocked.
+	postpone bool
+}
+
+var (
+	smallLimits = limits{singleMoves: math.MaxInt, followUps: 6, trims: math.MaxInt}
+	largeLimits = limits{singleMoves: 6, followUps: 1, postpone: true}
+)
+
+// Planner searches one cluster, at most once for each question. plan, explain and scan show its results.
+type Planner struct {
+	Options
+	facts  *scaledown.Cluster
+	effort *scaledown.Effort
+	limits limits
+	start  *outcome
+	// measure is what is saved. least is the smallest difference that counts. A step has to save minStepSaving, which is
+	// more in a large cluster: any change there shifts the packing, and with it the cost, by a fraction of a node.
+	measure              func(placement.Size) float64
+	least, minStepSaving float64
+
+	workloads map[string]*facts.Workload // by workloadName, of those that were read
+	podsOf    map[string][]*corev1.Pod   // by workloadName
+	usage     usage
+	usageRead bool
+	hpas      facts.HPAs
+	hpasErr   error
+
+	results map[question]*result
+	// futures are the forecasts without a change at later moments.
+	futures     map[time.Time]*outcome
+	simulations int
+	err         error // why the search was cancelled
+}
+
+// question is what a search is for: to shrink some pools, whose names are joined by newlines, or to free one node.
+type question struct{ pools, node string }
+
+// NewPlanner shares the forecast and the budget of effort of the cluster's rules.
+func NewPlanner(c *scaledown.Cluster) *Planner {
+	return newPlanner(c, Options{}, scaledown.EffortOf(c), c.Settlement())
+}
+
+func newPlanner(c *scaledown.Cluster, o Options, effort *scaledown.Effort, forecast *scaledown.Settlement) *Planner {
+	p := &Planner{Options: o, facts: c, effort: effort, limits: smallLimits, workloads: readWorkloads(c.Snap), podsOf: map[string][]*corev1.Pod{},
+		results: map[question]*result{}, futures: map[time.Time]*outcome{}}
+	w := world{scaledown.OverlayOf(c)}
+	w.Known = scaledown.WithGroups(&w.Overlay)
+	if len(w.Cluster.Nodes) > scaledown.LargeCluster {
+		p.limits = largeLimits
+	}
+	for pod := range w.Pods {
+		if ref, ok := workload.Of(&pod.ObjectMeta); ok {
+			p.podsOf[workloadName(ref)] = append(p.podsOf[workloadName(ref)], pod)
+		}
+	}
+	p.start = p.counted(w, forecast)
+	now := p.start.now()
+	p.measure = scaledown.Measure(now)
+	average := p.measure(now) / float64(max(now.Nodes, 1))
+	p.least = max(average/10, 1e-6)
+	p.minStepSaving = max(p.least, min(p.measure(now)/400, average*0.9))
+	return p
+}
+
+// solve searches with half of the effort that is left, so that later questions get some too.
+func (p *Planner) solve(q question) *result {
+	if p.results[q] == nil {
+		gaps := p.facts.Gaps
+		p.facts.NoteIn(&gap.Log{}) // those of other nodes are not the question's
+		p.results[q] = p.newSearch(q, (p.effort.Spent+p.effort.Limit)/2).solve()
+		p.facts.NoteIn(gaps)
+	}
+	return p.results[q]
+}
+
+// StepsFor returns the steps of the plan for some NodePools or node groups. bounded says that the search ran out of effort.
+func (p *Planner) StepsFor(pools []string) (steps []Step, bounded bool) {
+	r := p.solve(question{pools: strings.Join(pools, "\n")})
+	at := r.goal.start
+	for _, st := range r.steps {
+		steps, at = append(steps, r.advice(at, st)), st.outcome
+	}
+	return steps, r.bounded
+}
+
+// StepFor returns the least risky change after which the autoscaler can remove a node. It has no edits if waiting is enough, and it is
+// nil if no change is known or the node goes anyway. bounded says that the search ran out of effort.
+func (p *Planner) StepFor(node string) (step *Step, bounded bool) {
+	switch r := p.solve(question{node: node}); {
+	case len(r.steps) > 0:
+		return new(r.advice(r.goal.start, r.steps[0])), false
+	case r.goal.start != p.start && r.goal.start.Removed(node):
+		return &Step{Starts: r.goal.wait.at}, false
+	default:
+		return nil, r.bounded
+	}
+}
+
+// outcome is the result of simulating a world until the autoscalers have nothing left to do.
+type outcome struct {
+	world world
+	*scaledown.Settlement
+	size placement.Size
+	// steps made the world from the one before.
+	steps change.Steps
+	// verdicts are on the nodes that are left.
+	verdicts func() ([]*placement.Verdict, []*placement.GroupVerdict)
+}
+
+// complete reports whether the simulation ran to its end. o may be nil.
+func (o *outcome) complete() bool { return o != nil && o.Complete() }
+
+// now is the size before anything is simulated.
+func (o *outcome) now() placement.Size {
+	now, _ := scaledown.Sizes(o.Settlement.Settlement)
+	return now
+}
+
+func (p *Planner) settle(w world) *outcome {
+	return p.counted(w, scaledown.Forecast(&w.Overlay, nil, p.effort))
+}
+
+func (p *Planner) counted(w world, forecast *scaledown.Settlement) *outcome {
+	o := &outcome{world: w, Settlement: forecast, size: settledSize(forecast.Settlement)}
+	o.verdicts = sync.OnceValues(func() ([]*placement.Verdict, []*placement.GroupVerdict) { return o.Verdicts(), o.GroupVerdicts() })
+	if p.simulations++; p.Progress != nil && p.err == nil {
+		p.err = p.Progress(p.simulations)
+	}
+	return o
+}
+
+func settledSize(s *placement.Settlement) placement.Size {
+	_, settled := scaledown.Sizes(s)
+	return settled
+}
+
+// effect is what the judge says of the edits between two outcomes. to may be nil.
+func (p *Planner) effect(from, to *outcome) scaledown.Effect {
+	if to == nil {
+		return scaledown.Effect{}
+	}
+	return scaledown.Judge(p.facts, from.Settlement, to.Settlement)
+}
+
+func (p *Planner) saving(from, to *outcome) float64 { return p.effect(from, to).Saving }

@@ -1,0 +1,67 @@
+package plan
+
+import (
+	"cmp"
+	"strings"
+	"time"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+)
+
+// Step is a step of a plan, as the fix of an answer.
+type Step struct {
+	check.Remedy
+	Effect scaledown.Effect
+	// Lifts are the causes that the step ends, blockers before needs.
+	Lifts []scaledown.Cause
+	// Starts is when a budget window opens or a timer ends that the step waits for; zero if there is none.
+	Starts time.Time
+}
+
+// advice describes a step that follows an outcome.
+func (r *result) advice(from *outcome, st step) Step {
+	described, _ := r.describe(st.fixes)
+	described = completed(described, from, st.outcome)
+	out := Step{Remedy: check.Remedy{Steps: st.steps, Risk: described.Risk, Cautions: described.Warnings}, Effect: r.effect(from, st.outcome),
+		Starts: cmp.Or(st.world.Starts(), r.goal.wait.at)}
+	if first := st.fixes[0]; len(described.Changes) > 1 {
+		out.Summary = "Change " + check.Join(byTarget(st.fixes)) + " together."
+	} else {
+		out.Summary, out.Short = cmp.Or(first.advice, check.Sentence(described.Summary)+"."), first.action
+	}
+	for _, needs := range []bool{false, true} {
+		for _, f := range st.fixes {
+			if f.forNeed == needs {
+				out.Lifts = append(out.Lifts, f.lifts)
+			}
+		}
+	}
+	return out
+}
+
+// byTarget names each object of a step once, with all of its changes. Workloads whose requests are lowered are counted.
+func byTarget(fixes []*proposal) (out []string) {
+	var targets, lowered []string
+	actions := map[string][]string{}
+	for _, f := range fixes {
+		if f.sizing != nil {
+			lowered = append(lowered, f.target)
+			continue
+		}
+		if actions[f.target] == nil {
+			targets = append(targets, f.target)
+		}
+		actions[f.target] = append(actions[f.target], f.action)
+	}
+	for _, target := range targets {
+		out = append(out, target+" ("+strings.Join(actions[target], "; ")+")")
+	}
+	switch len(lowered) {
+	case 0:
+		return out
+	case 1:
+		return append(out, lowered[0]+" (lower requests)")
+	}
+	return append(out, check.Plural(len(lowered), "workload")+" (lower requests)")
+}

@@ -1,0 +1,118 @@
+package answers
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// foldBlockers keeps the screen from repeating what the answer about a node covers, and from offering fixes that free nothing.
+func foldBlockers(blockers []scaledown.Cause, findings []check.Finding, lead int, d *check.Draft) {
+	if !scaledown.Blocks(findings[lead]) {
+		return
+	}
+	fix := check.FixOf(d.Remedies)
+	freed := fix != nil && freesNode(fix.Check)
+	needed := d.Code.Has(report.Need) && scaledown.Consolidates(findings) && !freed
+	for i, f := range findings {
+		// Several blockers are one list, and a single one that does not lead is a note or is lifted too.
+		listed := slices.ContainsFunc(blockers, func(c scaledown.Cause) bool { return c.Code == f.Code }) && (len(blockers) > 1 || freed)
+		mootNeed := f.Code.Has(report.Need) && (freed || f.Consequence)
+		settled := scaledown.Blocks(f) && (needed || listed || mootNeed)
+		if i != lead && (scaledown.CoveredByNeed(findings[lead], f) || settled) {
+			findings[i].Repeats = true
+		}
+	}
+	if needed && len(blockers) > 0 {
+		var names []string
+		for _, cause := range blockers {
+			names = append(names, cause.Name)
+		}
+		d.Figures = append(slices.Clip(d.Figures), report.FigureNote.Row("Also blocked by "+scaledown.Some(names)+". The node is needed regardless."))
+	}
+}
+
+// describeNoSaving says first that the shown fix saves nothing, if so.
+func describeNoSaving(d *check.Draft) {
+	fix := check.FixOf(d.Remedies)
+	if fix == nil || fix.Check == nil || !fix.Check.ShrinksAnyway {
+		return
+	}
+	text := "None: the forecast is no smaller with the fix."
+	if others := fix.Check.RemovedAnyway; len(others) > 0 {
+		text = "None: without the fix, the autoscaler removes " + scaledown.Some(others) + " instead."
+	}
+	d.ShowFirst(report.Figure{Name: "saving", Text: text + " There is nothing to do, unless this very node has to go."})
+}
+
+// withholdFutileFix takes the edits out of an answer's fix, unless the simulation says that they free the node. The findings keep them.
+func withholdFutileFix(node report.NodeVerdict, blockers []scaledown.Cause, d *check.Draft) {
+	fix := check.FixOf(d.Remedies)
+	if fix == nil || len(fix.Edits) == 0 {
+		return
+	}
+	freesNothing := fix.Check != nil && !freesNode(fix.Check)
+	if !freesNothing || !scaledown.Simulated(d.Finding) || !scaledown.Blocks(d.Finding) {
+		return
+	}
+	advice := check.Remedy{Summary: "No tested change frees the node. -o wide shows the fix for each blocker."}
+	own := slices.IndexFunc(d.Remedies, func(r check.Remedy) bool { return len(r.Steps.Edits()) == 0 && r.Check == nil })
+	switch c := fix.Check; {
+	case c.Outcome == report.Clears && len(c.Remaining) == 0 && c.Reason != scaledown.ReasonNodeNeeded:
+		return // nothing known keeps the node afterwards
+	case c.Reason == scaledown.ReasonRolloutHeld:
+		return // its steps say what else the edit needs
+	case c.Reason == report.NotSimulated && len(blockers) == 1 && node.Unblocked == report.FateDeleted:
+		return // it deletes the only blocking pod
+	case c.Reason == scaledown.ReasonTooManyFixes:
+		advice = check.Remedy{Summary: "Explain this node alone to get a tested fix.", Steps: change.ExplainNode(node.Name)}
+	case own >= 0 && (len(blockers) <= 1 || d.Code.Has(report.Need)):
+		advice = d.Remedies[own]
+	case len(blockers) > 1:
+		advice.Summary = fmt.Sprintf("No tested change ends all %d blockers. -o wide shows the fix for each.", len(blockers))
+	}
+	d.Remedies = []check.Remedy{advice}
+}
+
+// describeScaleDown words an answer about a node where its scale-down or its drain is part of it.
+func (c *Cluster) describeScaleDown(name string, findings []check.Finding, lead int, d *check.Draft) {
+	if d.Code.Group() == report.GroupShrinking {
+		blocked := d.Role == report.RoleCause && !removable(d.Finding)
+		for i, f := range findings {
+			allClear := f.Code.Has(report.Coverage) && f.Code.Role() == report.RoleHealthy
+			undecided := f.Code.Group() == report.GroupShrinking && f.Code.Role() == report.RoleUnknown
+			findings[i].Repeats = f.Repeats || allClear || blocked && undecided
+		}
+		if blocked {
+			d.Status = eventStatus(c.Snap, c.At, "Node", name, findings)
+		}
+	}
+	describeCordon(findings, d)
+	if d.Code.Has(report.PoolWide) {
+		d.State, d.About = "stays", "node "+name+" of "+d.About
+	}
+	if i := slices.IndexFunc(findings, func(f check.Finding) bool { return f.Code.Has(report.Queued) }); i >= 0 && i != lead {
+		d.ShowFirst(report.FigureNote.Row(findings[i].Headline))
+		findings[i].Repeats = true
+	}
+}
+
+// describeCordon treats the cordon of a node whose drain is blocked as a step of that drain, not as a second problem to undo.
+func describeCordon(findings []check.Finding, d *check.Draft) {
+	i := slices.IndexFunc(findings, cordoned)
+	stuck := d.Code.Has(report.Blocker) && d.Severity == report.Critical
+	if i < 0 || !stuck && !d.Code.Has(report.BlocksEviction) {
+		return
+	}
+	if !stuck {
+		d.Title = "Drain blocked"
+		d.ShowFirst(report.FigureNote.Row("The node is cordoned, which is the first step of a drain."))
+	}
+	if f := &findings[i]; len(f.Remedies) == 0 || f.Remedies[0].Steps.Runs("kubectl", "uncordon") {
+		f.Repeats = true
+	}
+}

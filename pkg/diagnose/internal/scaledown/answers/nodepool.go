@@ -1,0 +1,186 @@
+package answers
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/plan"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/autoscaler"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/turnover"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+)
+
+// PoolNames are the names of all NodePools, sorted, and then those of Cluster Autoscaler's node groups.
+func (c *Cluster) PoolNames() ([]string, error) {
+	names := append(c.NodePools(), c.NodeGroups()...)
+	if len(names) > 0 {
+		return names, nil
+	}
+	if note := c.AutoscalerNote(); note != "" {
+		return nil, errors.New("no Karpenter NodePools were found; " + note)
+	}
+	if err := c.NodePoolsError(); err != nil {
+		return nil, unread(c.Snap, err)
+	}
+	return nil, nil
+}
+
+// PoolQuestion asks about one NodePool or node group.
+type PoolQuestion struct {
+	check.Question
+	in       *Cluster
+	kind     report.Kind
+	name     string
+	versions report.Versions
+	pool     scaledown.PoolFindings
+}
+
+// AskPool prepares a report of either kind about a NodePool, or about a node group where there is no NodePool of the name.
+func (c *Cluster) AskPool(kind report.Kind, name string) (*PoolQuestion, error) {
+	ofPool, ofGroup := c.OfNodePool, c.OfNodeGroup
+	if kind == report.BudgetReport {
+		ofPool, ofGroup = c.OfBudgets, c.OfGroupBudgets
+	}
+	q := &PoolQuestion{in: c, kind: kind, name: name, versions: report.Versions{Karpenter: c.Version(), Replay: c.RulesName()}}
+	var ok bool
+	if q.pool, ok = ofPool(name); !ok {
+		q.versions = report.Versions{Replay: autoscaler.Rules}
+		if q.pool, ok = ofGroup(name); !ok {
+			return nil, c.noSuchPool(name)
+		}
+	}
+	q.Question = c.poolQuestion(kind, name, q.pool)
+	return q, nil
+}
+
+func (c *Cluster) noSuchPool(name string) error {
+	groups := c.NodeGroups()
+	if err := c.NodePoolsError(); err != nil && len(groups) == 0 {
+		if note := c.AutoscalerNote(); note != "" {
+			return fmt.Errorf("%w; %s", unread(c.Snap, err), note)
+		}
+		return unread(c.Snap, err)
+	}
+	what := "nodepools.karpenter.sh"
+	if len(groups) > 0 {
+		what = "NodePool or node group"
+	}
+	return &facts.NotFoundError{What: what, Name: name, In: "the collected data", Known: append(c.NodePools(), groups...)}
+}
+
+// Report completes the answer to the question.
+func (q *PoolQuestion) Report(findings []check.Finding, answer *report.Answer) report.Report {
+	c, pool := q.in, q.pool
+	var prices string
+	if pool.Summary != nil {
+		prices = scaledown.PriceFileFor(c.Cluster, pool.Summary.Now)
+	}
+	return report.Report{
+		APIVersion: report.APIVersion,
+		Kind:       q.kind,
+		Metadata:   report.Metadata{Name: q.name, UID: pool.UID},
+		ObservedAt: metav1.NewTime(c.At),
+		Versions:   q.versions,
+		Answer:     answer,
+		Findings:   check.Output(findings),
+		Budgets:    pool.Budgets,
+		Timeline:   pool.Timeline,
+		Calendar:   pool.Calendar,
+		Zone:       zoneOf(c.Zone, pool),
+		Capacity:   pool.Capacity,
+		Pool:       pool.Summary,
+		Gaps:       c.Gaps.List(),
+		PriceFile:  prices,
+	}
+}
+
+func (c *Cluster) poolQuestion(kind report.Kind, name string, pool scaledown.PoolFindings) check.Question {
+	about := report.Subject{Kind: "NodePool", Name: name}
+	withPlan := func(findings []check.Finding) []check.Finding {
+		if len(findings) == 0 || !asksSize(findings, kind, pool) {
+			return findings
+		}
+		return c.withPlan(name, pool.Summary, findings)
+	}
+	q := check.Question{
+		Run:     func() []check.Finding { return pool.Findings },
+		Combine: []func([]check.Finding) []check.Finding{turnover.Combine(c.Cluster, name), entitle(slices.Contains(c.NodePools(), name)), withPlan},
+		Try: func(findings []check.Finding, i int) {
+			goal := forSubject
+			if asksSize(findings, kind, pool) {
+				goal = forPool
+			}
+			c.checkFix(about, &findings[i], true, goal)
+		},
+		CheckFixes: func(findings []check.Finding) { c.checkOtherFixes(about, findings) },
+		Tiers:      func(ranking check.Ranking) []check.Tier { return poolTiers(ranking, kind, about, pool) },
+		Gaps:       c.Gaps.List,
+		Describe:   c.poolDescriber(kind, name, pool),
+	}
+	if c.Stated(name) {
+		q.Combine = append(q.Combine, func(findings []check.Finding) []check.Finding { return c.fixInFile(findings, name) })
+	}
+	return q
+}
+
+// poolDescriber returns what turns the leading finding into an answer about the pool.
+func (c *Cluster) poolDescriber(kind report.Kind, name string, pool scaledown.PoolFindings) func([]check.Finding, int, *check.Draft) {
+	byKarpenter := slices.Contains(c.NodePools(), name)
+	title := "node group " + name
+	if byKarpenter {
+		title = "NodePool " + name
+	}
+	uncounted := ""
+	if kind == report.NodePoolReport && !byKarpenter {
+		uncounted = scaledown.UncountedTurnover(c.Cluster, name)
+	}
+	return func(findings []check.Finding, lead int, d *check.Draft) {
+		describeBudgets(kind, pool, findings, d)
+		if node := d.Subject; node.Kind == "Node" && (!byKarpenter || pool.Summary != nil && scaledown.AboutSize(d.Finding)) {
+			c.withholdFutileFix(node.Name, c.OfNode(node.Name), d)
+		}
+		retitleFreed(byKarpenter, d)
+		if pool.Summary != nil {
+			describePool(title, pool.Summary, findings, lead, d)
+			c.namePoolKeepers(pool.Summary, findings[lead], d)
+			if scaledown.NeededNodes(pool.Summary) > 0 && len(d.Figures) < report.MaxFigures && !d.Code.Has(report.Churn) {
+				d.Figures = append(d.Figures, plan.IdleFigures(c.Cluster, name)...)
+			}
+		}
+		describeNoSaving(d)
+		if uncounted != "" {
+			d.Figures = append(report.Figures(d.Figures).Top(report.MaxFigures-1), report.FigureNote.Row(uncounted))
+		}
+		if byKarpenter && d.Code.Has(report.PoolWide) {
+			d.Status = eventStatus(c.Snap, c.At, "NodePool", name, findings)
+		}
+	}
+}
+
+// unread says why there are no NodePools.
+func unread(s *snapshot.Snapshot, err error) error {
+	if gap := s.Partial("cluster/nodepools.karpenter.sh.json"); gap != nil && errors.Is(err, fs.ErrNotExist) {
+		const absent = "there are no NodePools: the API server serves no nodepools.karpenter.sh in version v1, so Karpenter is not installed, or older than 1.0"
+		switch _, err := s.File(scaledown.StatusFile); {
+		case errors.Is(err, fs.ErrNotExist):
+			return errors.New(absent + "; Cluster Autoscaler's status ConfigMap was not found either")
+		case err != nil && snapshot.Reason(err) == snapshot.ReasonForbidden:
+			return fmt.Errorf("%s; node groups: %w", absent, err)
+		}
+		return errors.New(absent)
+	}
+	for absent, why := range map[error]string{fs.ErrNotExist: "is missing", snapshot.ErrNotCollected: "was not collected"} {
+		if errors.Is(err, absent) {
+			return errors.New("the bundle has no NodePools: cluster/nodepools.karpenter.sh.json " + why)
+		}
+	}
+	return fmt.Errorf("NodePools: %w", err)
+}

@@ -1,0 +1,75 @@
+package answers
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/plan"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// Plan simulates where NodePools and Cluster Autoscaler's node groups settle, and which changes free nodes.
+func (c *Cluster) Plan(p plan.Options) (report.Report, error) {
+	pools := slices.Concat(c.NodePools(), c.NodeGroups())
+	switch err := c.NodePoolsError(); {
+	case len(pools) > 0:
+	case err != nil:
+		return report.Report{}, unread(c.Snap, err)
+	default:
+		return report.Report{}, errors.New("the cluster has no Karpenter NodePool and no Cluster Autoscaler node group")
+	}
+	asked := p.NodePools
+	p.NodePools = nil
+	for _, name := range asked {
+		named := c.planned(name)
+		if p.NodePools = append(p.NodePools, named...); len(named) == 0 {
+			return report.Report{}, &facts.NotFoundError{What: "nodepools.karpenter.sh", Name: name, In: "what was read", Known: pools}
+		}
+	}
+	made, err := plan.Make(c.Cluster, p)
+	if err != nil {
+		return report.Report{}, err
+	}
+	for _, name := range pools {
+		if (len(asked) == 0 || slices.Contains(p.NodePools, name)) && scaledown.Churns(c.Cluster, name) {
+			made.Turnover = append(made.Turnover, scaledown.TurnoverOf(c.Cluster, name).Turnover)
+		}
+	}
+	if f, endless := c.autoscaler.EndlessCooldown(); endless && p.Files == nil {
+		c.Gaps.AddText("the end of the cooldown", "not simulated", fmt.Sprintf("no node is removed yet, because %s. %s", f.Headline, strings.TrimSuffix(f.Remedies[0].Summary, ".")), "")
+	}
+	var versions report.Versions
+	if len(c.NodePools()) > 0 {
+		versions = report.Versions{Karpenter: c.Version(), Replay: c.RulesName()}
+	}
+	return report.Report{
+		APIVersion: report.APIVersion,
+		Kind:       report.PlanReport,
+		Metadata:   report.Metadata{Name: strings.Join(asked, ",")},
+		ObservedAt: metav1.NewTime(c.At),
+		Versions:   versions,
+		Findings:   []report.Finding{},
+		Plan:       made,
+		Gaps:       c.Gaps.List(),
+		PriceFile:  scaledown.PriceFileFor(c.Cluster, made.Now),
+	}, nil
+}
+
+// planned are the NodePools or node groups of a plan that a name stands for.
+func (c *Cluster) planned(name string) (names []string) {
+	if slices.Contains(c.NodePools(), name) || slices.Contains(c.NodeGroups(), name) {
+		return []string{name}
+	}
+	for _, g := range scaledown.GroupsNamed(c.Cluster, name) {
+		if simulated := scaledown.GroupsOf(c.Cluster).Of(g); simulated != nil {
+			names = append(names, simulated.Name)
+		}
+	}
+	return names
+}

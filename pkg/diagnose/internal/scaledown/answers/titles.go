@@ -1,0 +1,35 @@
+package answers
+
+import (
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// entitle uses each autoscaler's own term for a node that it does not remove.
+func entitle(byKarpenter bool) func([]check.Finding) []check.Finding {
+	return func(findings []check.Finding) []check.Finding {
+		for i, f := range findings {
+			switch entry, _ := report.Lookup(f.Code); {
+			case f.Title != "":
+			case entry.Heading != "":
+				findings[i].Title = entry.Heading
+			case f.Code.Has(report.PoolWide) && f.Key == "Drifted":
+				findings[i].Title = "Drift blocked"
+			case f.Category() == report.CategoryBlocked && !byKarpenter:
+				findings[i].Title = report.TitleScaleDownBlocked
+			}
+		}
+		return findings
+	}
+}
+
+// retitleFreed keeps "Still needed" from standing above a fix that frees nodes.
+func retitleFreed(byKarpenter bool, d *check.Draft) {
+	fix := check.FixOf(d.Remedies)
+	if fix == nil || !freesNode(fix.Check) || !isNeed(d.Finding) {
+		return
+	}
+	if d.Title = report.TitleScaleDownBlocked; byKarpenter {
+		d.Title = report.TitleOf(d.State)
+	}
+}

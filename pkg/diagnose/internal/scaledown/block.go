@@ -1,0 +1,222 @@
+package scaledown
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/disruption"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// Block is a blocker on one node, with the objects that its fixes need. Which fields are set depends on the check.
+type Block struct {
+	Check Check
+	Node  *disruption.Node
+	// Pool is the NodePool to edit, and Group the verdict on a node of Cluster Autoscaler's.
+	Pool  *karpenter.NodePool
+	Group *placement.GroupVerdict
+	// Pods are those that block or that cannot move, and Holds Cluster Autoscaler's rules for them.
+	Pods  []*corev1.Pod
+	Holds []placement.Hold
+	PDBs  []*policyv1.PodDisruptionBudget
+	// Key is the disruption reason of a budget, the resource of a limit, or the key of a scheduling constraint.
+	Key string
+	// Until is when it ends by itself; zero if it does not.
+	Until time.Time
+}
+
+// Blocker is the row of the block's check.
+func (b Block) Blocker() Blocker { return blockers[b.Check] }
+
+// Object names what has to change for the block to end.
+func (b Block) Object() string {
+	switch {
+	case len(b.PDBs) > 0:
+		var names []string
+		for _, pdb := range b.PDBs {
+			names = append(names, pdb.Name)
+		}
+		return "PDB " + b.PDBs[0].Namespace + "/" + strings.Join(names, ",")
+	case len(b.Pods) > 0:
+		return WorkloadName(b.Pods[0])
+	case b.Pool != nil:
+		return "NodePool " + b.Pool.Name
+	case b.Node != nil:
+		return "Node " + b.Node.Name()
+	}
+	return ""
+}
+
+// Cause is the block as a list shows it.
+func (b Block) Cause() Cause {
+	row := b.Blocker()
+	cause := Cause{Code: row.Code, Key: b.Key, Name: row.Name, Object: b.Object(), Ends: row.Ends, Until: b.Until}
+	subject := b.Key
+	switch {
+	case len(b.PDBs) > 1:
+		subject = check.Cut(cause.Object, 200)
+	case len(b.PDBs) == 1:
+		cause.Key = b.PDBs[0].Namespace + "/" + b.PDBs[0].Name
+		subject = PDBName(cause.Key, b.PDBs[0])
+	case len(b.Pods) > 0:
+		cause.Key, subject = WorkloadName(b.Pods[0]), SourceName(b.Pods[0])
+	}
+	if row.NameOf != "" && subject != "" {
+		cause.Name = fmt.Sprintf(row.NameOf, subject)
+	}
+	return cause
+}
+
+// BlocksOf turns the failed checks of one of Karpenter's nodes into blocks. The pods of one PodDisruptionBudget are one block.
+func (f *Fixer) BlocksOf(n *disruption.Node, failed []disruption.Blocker) (blocks []Block) {
+	for _, one := range failed {
+		b := Block{Check: Check(one.Check), Node: n, Until: one.Until}
+		if i := slices.IndexFunc(n.Pods, func(p *corev1.Pod) bool { return p.Name == one.Pod.Name && p.Namespace == one.Pod.Namespace }); i >= 0 {
+			b.Pods = []*corev1.Pod{n.Pods[i]}
+		}
+		for _, name := range one.PDBs {
+			if pdb := f.pdbNamed(name); pdb != nil {
+				b.PDBs = append(b.PDBs, pdb)
+			}
+		}
+		if b.Blocker().Code.Has(report.PoolWide | report.ConsolidationOnly) {
+			b.Pool = f.poolOf(n)
+		}
+		blocks = addBlock(blocks, b)
+	}
+	return blocks
+}
+
+func addBlock(blocks []Block, b Block) []Block {
+	i := slices.IndexFunc(blocks, func(have Block) bool {
+		return len(b.PDBs) > 0 && have.Check == b.Check && slices.Equal(have.PDBs, b.PDBs)
+	})
+	if i < 0 {
+		return append(blocks, b)
+	}
+	blocks[i].Pods = append(blocks[i].Pods, b.Pods...)
+	return blocks
+}
+
+// Blocks are all that keeps Karpenter from consolidating a node, with the PodDisruptionBudgets that do-not-disrupt hides.
+func (f *Fixer) Blocks(v *placement.Verdict) (blocks []Block) {
+	if pool := f.poolOf(v.Node); v.NoBudget && pool != nil {
+		blocks = append(blocks, f.budgetBlock(v.Node, pool, v.Reason))
+	}
+	return append(blocks, f.withHidden(f.BlocksOf(v.Node, v.Blockers))...)
+}
+
+// DriftBlocks are all that keeps Karpenter from replacing a drifted node. ok is false for any other node.
+func (f *Fixer) DriftBlocks(v *placement.Verdict) (blocks []Block, ok bool) {
+	pool := f.poolOf(v.Node)
+	if pool == nil || !v.Node.NodeClaim.IsTrue(karpenter.ConditionDrifted) {
+		return nil, false
+	}
+	if at, allowed := Opens(pool, karpenter.Drifted, f.sizeOf(pool), f.Known.BudgetTime(pool.Name)); allowed == 0 || at.After(f.Known.BudgetTime(pool.Name)) {
+		blocks = append(blocks, f.budgetBlock(v.Node, pool, karpenter.Drifted))
+	}
+	failed := slices.DeleteFunc(slices.Clone(v.Blockers), func(b disruption.Blocker) bool {
+		return b.Forgiven || BlockerOf(b.Check).Code.Has(report.ConsolidationOnly)
+	})
+	return append(blocks, f.withHidden(f.BlocksOf(v.Node, failed))...), true
+}
+
+func (f *Fixer) budgetBlock(n *disruption.Node, pool *karpenter.NodePool, reason karpenter.Reason) Block {
+	key := [2]string{pool.Name, string(reason)}
+	if _, known := f.opens[key]; !known {
+		f.opens[key], _ = Opens(pool, reason, f.sizeOf(pool), f.Known.Now)
+	}
+	b := Block{Check: CheckBudget, Node: n, Pool: pool, Key: string(reason)}
+	if f.opens[key].After(f.Known.Now) {
+		b.Until = f.opens[key]
+	}
+	return b
+}
+
+func (f *Fixer) withHidden(blocks []Block) []Block {
+	for _, b := range slices.Clone(blocks) {
+		if b.Check != Check(disruption.CheckPodDoNotDisrupt) || len(b.Pods) == 0 {
+			continue
+		}
+		for _, hidden := range f.BlocksOf(b.Node, f.BehindAnnotation(b.Pods[0])) {
+			blocks = addBlock(blocks, hidden)
+		}
+	}
+	return blocks
+}
+
+// Needs are what may keep one of Karpenter's nodes once nothing blocks it. Those that take a simulation are known only for a node
+// without blockers.
+func (f *Fixer) Needs(v *placement.Verdict) (needs []Block) {
+	pool := f.poolOf(v.Node)
+	if pool == nil {
+		return nil
+	}
+	add := func(check Check) { needs = append(needs, Block{Check: check, Node: v.Node, Pool: pool}) }
+	if v.Reason == karpenter.Underutilized {
+		add(CheckBudgetOfOne)
+		if v.Node.Labels()[karpenter.CapacityTypeLabel] == "spot" && !f.Known.SpotToSpot {
+			add(Check(placement.SpotToSpotOff))
+		}
+	}
+	if v.Why != "" && v.Why != placement.SpotToSpotOff {
+		add(Check(v.Why))
+	}
+	if v.Decision != placement.Delete && f.longTimerRuns() { // the pod's main constraint may be another one
+		add(Check(placement.ByConsolidateAfter))
+	}
+	if v.Need == nil {
+		return needs
+	}
+	if i := slices.IndexFunc(v.Need.Pools, func(r placement.PoolRefusal) bool { return r.Kind == placement.ByLimits }); i >= 0 {
+		limit := v.Need.Pools[i]
+		needs = append(needs, Block{Check: Check(placement.ByLimits), Node: v.Node, Pool: f.Cluster.Pools[limit.NodePool], Key: limit.Key})
+	}
+	switch c := v.Need.Constraint; {
+	case c.Preferred:
+		add(CheckPreference)
+	case c.Kind == placement.BySpread, c.Kind == placement.ByNodeAffinity && v.Why == placement.NoPlace:
+		needs = append(needs, ConstraintBlock(v.Node, v.Need))
+	}
+	return needs
+}
+
+// ConstraintBlock is the scheduling constraint that keeps a pod off the other nodes.
+func ConstraintBlock(n *disruption.Node, need *placement.Need) Block {
+	return Block{Check: Check(need.Constraint.Kind), Node: n, Pods: []*corev1.Pod{need.Pod}, Key: need.Constraint.Key}
+}
+
+// GroupBlocks are all that keeps Cluster Autoscaler from removing a node. needs are the part that may also end by other changes, such
+// as lower requests.
+func (f *Fixer) GroupBlocks(v *placement.GroupVerdict) (blocks, needs []Block) {
+	for _, why := range v.Bars {
+		if b := (Block{Check: Check(why), Node: v.Node, Group: v}); why == placement.NotUnderutilized {
+			needs = append(needs, b)
+		} else {
+			blocks = append(blocks, b)
+		}
+	}
+	for _, h := range v.Holds {
+		b := Block{Check: Check(h.Reason), Node: v.Node, Group: v, Pods: []*corev1.Pod{h.Pod}, Holds: []placement.Hold{h}}
+		if h.Reason == placement.SeveralPDBs {
+			b.PDBs = f.Cluster.PDBs.Matching(h.Pod)
+		} else if h.PDB != nil {
+			b.PDBs = []*policyv1.PodDisruptionBudget{h.PDB}
+		}
+		blocks = addBlock(blocks, b)
+	}
+	if v.Need != nil {
+		b := ConstraintBlock(v.Node, v.Need)
+		b.Group = v
+		needs = append(needs, b)
+	}
+	return blocks, needs
+}

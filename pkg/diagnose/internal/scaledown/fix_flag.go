@@ -1,0 +1,119 @@
+package scaledown
+
+import (
+	"fmt"
+	"math"
+	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
+	"github.com/noderes/kubectl-noderes/pkg/internal/support"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// autoscalerDeployment finds where Cluster Autoscaler's Deployment takes another flag. w is nil if it was not read or has no flags of
+// its own.
+func (c *Cluster) autoscalerDeployment() (w *facts.Workload, container int, field string) {
+	deployments, _ := c.Snap.Deployments()
+	for i := range deployments {
+		d := &deployments[i]
+		container, is := autoscaler.IsController(d.Spec.Template.Labels, d.Spec.Template.Spec.Containers)
+		if !is || facts.WrittenBy(&d.ObjectMeta) != nil {
+			continue
+		}
+		field, words := "args", d.Spec.Template.Spec.Containers[container].Args
+		if len(words) == 0 {
+			field, words = "command", d.Spec.Template.Spec.Containers[container].Command
+		}
+		if len(words) > 0 && strings.HasPrefix(words[len(words)-1], "--") { // not a script
+			return c.deployment(d), container, field
+		}
+	}
+	return nil, 0, ""
+}
+
+// SetAutoscalerFlag completes a remedy that appends a flag to Cluster Autoscaler's Deployment: the last one counts, and a bundle does
+// not have every argument to find an index by. The remedy stays advice where no command can do that.
+func SetAutoscalerFlag(c *Cluster, flag string, was, value any, r check.Remedy) check.Remedy {
+	w, container, field := c.autoscalerDeployment()
+	if w == nil {
+		return r
+	}
+	return c.editTemplate(w, fix.AppendArgument(container, field, fmt.Sprintf("--%s=%v", flag, value), fmt.Sprintf("--%s=%v", flag, was)), r)
+}
+
+// maxThreshold is the highest utilization threshold that gets a command, in tenths. Above it, little room is left for load.
+const maxThreshold = 7
+
+// raiseThreshold offers each tenth above the node's utilization. A higher threshold can free more nodes than this one. For an
+// empty node, the smallest threshold is enough.
+func (f *Fixer) raiseThreshold(b Block) (fixes []FixOption) {
+	u := b.Group.Utilization
+	if u.Resource == "" || u.Ratio >= 1 {
+		return nil
+	}
+	option := func(value float64) (FixOption, bool) {
+		how, settable := HowToSet(f.in, support.Feature(u.ThresholdFlag), fmt.Sprint(value))
+		r := check.Remedy{Summary: "To scale down busier nodes, " + how + ".", Risk: report.ClusterSetting,
+			Cautions: report.Warn(report.CautionSideEffect, "This applies to every node whose node group does not override the threshold.")}
+		if u.Threshold == 0 && u.Ratio == 0 {
+			r.Summary = check.Sentence(how) + ". Only nodes below the threshold are scaled down."
+		}
+		return FixOption{Remedy: r, Target: autoscalerTarget, Action: fmt.Sprint("utilization threshold ", value), Planned: true, CoversAll: true}, settable
+	}
+	for tenths := int(u.Ratio*10+1e-9) + 1; tenths <= maxThreshold && u.Ratio > 0 && u.ThresholdFlag == autoscaler.FlagUtilization; tenths++ {
+		if fix, ok := option(float64(tenths) / 10); ok {
+			fix.Remedy = SetAutoscalerFlag(f.in, u.ThresholdFlag, u.Threshold, float64(tenths)/10, fix.Remedy)
+			fixes = append(fixes, fix)
+		}
+	}
+	if len(fixes) > 0 {
+		return fixes
+	}
+	return optional(option(math.Floor(u.Ratio*100+1+1e-9) / 100))
+}
+
+const autoscalerTarget = "Cluster Autoscaler"
+
+// manyWorkloads is the number of workloads from which one flag is better than an edit of each.
+const manyWorkloads = 4
+
+// releaseLocalStorage turns the rule about local storage off if it holds many workloads, and otherwise releases the block's pods.
+func (f *Fixer) releaseLocalStorage(b Block) []FixOption {
+	names := f.emptyDirWorkloads()
+	if len(names) < manyWorkloads || f.AtInjector(b.Holds[0], b.Group.Holds) != nil {
+		return f.release(b)
+	}
+	r := SetAutoscalerFlag(f.in, autoscaler.FlagSkipLocalStorage, true, false, check.Remedy{Risk: report.Protection,
+		Summary:  "Set --" + autoscaler.FlagSkipLocalStorage + "=false in Cluster Autoscaler.",
+		Cautions: report.Warn(report.CautionDataLoss, "Every pod can then lose its emptyDir and hostPath data in a scale-down. Now that affects "+Some(names)+".")})
+	if len(r.Steps) == 0 || EditsAddon(f.in, r.Steps) {
+		return f.release(b)
+	}
+	return []FixOption{{Remedy: r, Target: autoscalerTarget, Action: "evict pods with local storage", Planned: true, CoversAll: true}}
+}
+
+// emptyDirWorkloads are those that local storage keeps from being evicted. There are none if one of them has more to lose than the
+// emptyDirs of a replica.
+func (f *Fixer) emptyDirWorkloads() []string {
+	if f.emptyDir != nil {
+		return *f.emptyDir
+	}
+	f.emptyDir = new([]string)
+	var names []string
+	for _, v := range f.Groups {
+		for _, h := range v.Holds {
+			switch {
+			case h.Reason != autoscaler.LocalStorage, f.AtInjector(h, v.Holds) != nil: // an injector has a narrower setting
+			case !f.Disposable(h):
+				return nil
+			default:
+				names = append(names, WorkloadName(h.Pod))
+			}
+		}
+	}
+	*f.emptyDir = distinct(names)
+	return *f.emptyDir
+}

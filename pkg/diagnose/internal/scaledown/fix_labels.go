@@ -1,0 +1,43 @@
+package scaledown
+
+import (
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/disruption"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// PriceLabels are those by which Karpenter looks up the price of a node.
+var PriceLabels = []string{corev1.LabelInstanceTypeStable, karpenter.CapacityTypeLabel, corev1.LabelTopologyZone}
+
+func (*Fixer) restorePriceLabels(b Block) []FixOption {
+	return restoreLabels(b.Node, PriceLabels, check.Remedy{Summary: "Restore the node's labels from its NodeClaim.", Effect: "consolidation can then evaluate the node"})
+}
+
+func (*Fixer) restorePoolLabel(b Block) []FixOption {
+	return restoreLabels(b.Node, []string{karpenter.NodePoolLabel}, check.Remedy{Summary: "Restore the node's NodePool label.", Effect: "the node belongs to its NodePool again"})
+}
+
+// restoreLabels copies the labels that a Node lacks from its NodeClaim. There is no fix unless the NodeClaim has them all.
+func restoreLabels(n *disruption.Node, labels []string, r check.Remedy) []FixOption {
+	if n.Node == nil || n.NodeClaim == nil {
+		return nil
+	}
+	values := map[string]string{}
+	for _, label := range labels {
+		if _, has := n.Node.Labels[label]; has {
+			continue
+		}
+		if values[label] = n.NodeClaim.Labels[label]; values[label] == "" {
+			return nil
+		}
+	}
+	if len(values) == 0 {
+		return nil
+	}
+	r.Steps, r.Risk = change.Label(change.Node(n.Node.Name), values), report.PodsMove
+	return []FixOption{{Remedy: r, Target: "Node " + n.Node.Name, Action: "restore its labels", Planned: true}}
+}

@@ -1,0 +1,105 @@
+package scaledown
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
+	"github.com/noderes/kubectl-noderes/pkg/disruption"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// loosenSpread lets another domain take the pods of a workload that the node has.
+func (f *Fixer) loosenSpread(b Block) []FixOption {
+	pod, name := b.Pods[0], WorkloadName(b.Pods[0])
+	if b.Group != nil {
+		if !b.Group.EmptiedNodeCounts || f.in.Autoscaler().EmptiedNode() == autoscaler.Stays {
+			return nil
+		}
+		return f.placementFix(pod, "nodeTaintsPolicy Honor", SpreadPatch(pod, b.Key, "nodeTaintsPolicy", corev1.NodeInclusionPolicyHonor), check.Remedy{
+			Summary: "Set nodeTaintsPolicy: Honor in the topology spread constraint of " + name + ".", Effect: "the drained node no longer counts as a topology domain"})
+	}
+	i := slices.IndexFunc(pod.Spec.TopologySpreadConstraints, func(c corev1.TopologySpreadConstraint) bool { return c.TopologyKey == b.Key })
+	if i < 0 {
+		return nil
+	}
+	skew := int64(pod.Spec.TopologySpreadConstraints[i].MaxSkew)
+	for _, other := range b.Node.Pods {
+		if WorkloadName(other) == name {
+			skew++
+		}
+	}
+	if b.Key != corev1.LabelHostname {
+		skew++ // the domain that the pods leave counts too
+	}
+	action := fmt.Sprint("raise maxSkew to ", skew)
+	return f.placementFix(pod, action, SpreadPatch(pod, b.Key, "maxSkew", skew), check.Remedy{Short: action,
+		Summary: fmt.Sprintf("If availability allows, raise maxSkew of the topology spread over %s to %d.", check.Cut(b.Key, 100), skew),
+		Effect:  "ScheduleAnyway alone may not help: by default Karpenter treats it as required if a new node could satisfy it"})
+}
+
+func (f *Fixer) removeNodeSelector(b Block) []FixOption {
+	pod := b.Pods[0]
+	value, selected := pod.Spec.NodeSelector[b.Key]
+	if !selected {
+		return nil
+	}
+	return f.placementFix(pod, "remove nodeSelector "+check.Cut(b.Key, 100), change.Field(nil, "nodeSelector", b.Key), check.Remedy{
+		Summary: fmt.Sprintf("If %s can run elsewhere, remove its nodeSelector %s=%s.", WorkloadName(pod), check.Cut(b.Key, 100), check.Cut(value, 60))})
+}
+
+// placementFix loosens a scheduling constraint in the template of a pod's workload.
+func (f *Fixer) placementFix(pod *corev1.Pod, action string, spec any, r check.Remedy) []FixOption {
+	r.Risk = report.Scheduling
+	return []FixOption{{Remedy: f.in.PatchTemplate(pod, spec, r), Target: WorkloadName(pod), Action: action}}
+}
+
+// longTimerRuns reports whether any node waits for a consolidateAfter that is too long to just wait for.
+func (f *Fixer) longTimerRuns() bool {
+	if f.longTimer == nil {
+		f.longTimer = new(slices.ContainsFunc(f.Cluster.Nodes, func(n *disruption.Node) bool {
+			pool := f.poolOf(n)
+			if pool == nil || n.NodeClaim == nil {
+				return false
+			}
+			after := pool.Disruption().ConsolidateAfter.Duration
+			return after > passing.Timer && f.Known.Now.Sub(disruption.TimerOf(pool, n.NodeClaim, f.Known.Now).Start) < after
+		}))
+	}
+	return *f.longTimer
+}
+
+// shortenConsolidateAfter lets the nodes that would take the pods do so now, if they are of one NodePool. A short timer is waited for.
+func (f *Fixer) shortenConsolidateAfter(b Block) []FixOption {
+	destinations, _ := f.simulator().AfterTimers(b.Node)
+	if len(destinations) == 0 {
+		return nil
+	}
+	pool := f.poolOf(destinations[0])
+	if pool == nil || pool.Disruption().ConsolidateAfter.Duration <= passing.Timer || slices.ContainsFunc(destinations, func(n *disruption.Node) bool { return f.poolOf(n) != pool }) {
+		return nil
+	}
+	quiet := func(n *disruption.Node) time.Duration {
+		return f.Known.Now.Sub(disruption.TimerOf(pool, n.NodeClaim, f.Known.Now).Start).Truncate(time.Second)
+	}
+	latest := slices.MinFunc(destinations, func(a, b *disruption.Node) int { return cmp.Compare(quiet(a), quiet(b)) })
+	if quiet(latest) < time.Second {
+		return nil
+	}
+	fix := poolFix(pool.Name, "consolidateAfter "+Span(quiet(latest)), check.Remedy{
+		Summary:  fmt.Sprintf("Set consolidateAfter in NodePool %s to %s or less, the time since the last pod event on node %s.", pool.Name, Span(quiet(latest)), latest.Name()),
+		Steps:    setInPool(pool.Name, fmt.Sprintf("%ds", int64(quiet(latest)/time.Second)), "disruption", "consolidateAfter"),
+		Short:    "shorten consolidateAfter",
+		Effect:   "those nodes become consolidation destinations, and all of this node's pods fit in the simulation",
+		Cautions: report.Warn(report.CautionRestart, "Every node in the NodePool without a pod event for that long becomes consolidatable."),
+	})
+	fix.Planned = false
+	return []FixOption{fix}
+}

@@ -1,0 +1,171 @@
+package scaledown
+
+import (
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/disruption"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// Fixer builds the fixes that the table of blockers names, for the cluster as an overlay has it.
+type Fixer struct {
+	*Overlay
+	// Sizes count the nodes of each NodePool, of which budgets are percentages.
+	Sizes map[string]int
+	// Windows are the schedules of the budgets to open where windows cover all times.
+	Windows []string
+	// Groups are the verdicts on all of Cluster Autoscaler's nodes. With them, one flag can replace the edits of many workloads.
+	Groups []*placement.GroupVerdict
+
+	// of is the cluster whose simulator it shares, or nil.
+	of *Cluster
+
+	// The rest is computed when it is first needed.
+	planner   *placement.Planner
+	opens     map[[2]string]time.Time         // by NodePool and disruption reason
+	used      map[[2]string]resource.Quantity // by NodePool and resource
+	pdbs      map[types.NamespacedName]int    // indexes of PDBs
+	longTimer *bool                           // see longTimerRuns
+	emptyDir  *[]string                       // see emptyDirWorkloads
+}
+
+// NewFixer returns a fixer for an overlay, which must not change afterwards.
+func NewFixer(o *Overlay) *Fixer {
+	return &Fixer{Overlay: o, opens: map[[2]string]time.Time{}, used: map[[2]string]resource.Quantity{}}
+}
+
+// FixerOf returns the fixer for the cluster as it is.
+func FixerOf(c *Cluster) *Fixer {
+	if c.fixer == nil {
+		c.fixer = NewFixer(new(OverlayOf(c)))
+		c.fixer.of = c
+	}
+	return c.fixer
+}
+
+// Options are the ways to lift a block, best first.
+func (f *Fixer) Options(b Block) []FixOption {
+	if build := b.Blocker().Fixes; build != nil {
+		return build(f, b)
+	}
+	return nil
+}
+
+// Remedies are the options as a finding has them.
+func (f *Fixer) Remedies(b Block) []check.Remedy { return Remedies(f.Options(b)...) }
+
+// ForWorkload extends the protection of one pod to all replicas of its workload, which a plan changes together.
+func (f *Fixer) ForWorkload(b Block) Block {
+	if !f.ofWorkload(b) {
+		return b
+	}
+	pod := b.Pods[0]
+	w, _ := f.in.workloadOf(pod)
+	b.Pods = slices.DeleteFunc(slices.Clone(f.in.replicasOf(w.Object)), func(other *corev1.Pod) bool {
+		unprotected := b.Group == nil && other.Annotations[karpenter.DoNotDisruptAnnotation] == ""
+		return other.Spec.NodeName == "" || unprotected
+	})
+	if len(b.Pods) == 0 { // the simulation has made the pod
+		b.Pods = []*corev1.Pod{pod}
+	}
+	if b.Group == nil {
+		return b
+	}
+	// The rules that hold one replica are taken to hold them all.
+	group, held := *b.Group, b.Holds[0].Blocker
+	group.Holds, b.Holds = nil, nil
+	for _, replica := range b.Pods {
+		b.Holds = append(b.Holds, placement.Hold{Pod: replica, Blocker: held})
+		for _, h := range b.Group.Holds {
+			if h.Pod == pod {
+				group.Holds = append(group.Holds, placement.Hold{Pod: replica, Blocker: h.Blocker})
+			}
+		}
+	}
+	b.Group = &group
+	return b
+}
+
+// ofWorkload reports whether a block is the protection of a pod that has a built-in controller.
+func (f *Fixer) ofWorkload(b Block) bool {
+	if len(b.Pods) == 0 || !b.Blocker().Code.Has(report.CoversAllPods) {
+		return false
+	}
+	_, builtIn := f.in.workloadOf(b.Pods[0])
+	return builtIn
+}
+
+// BlockID is equal for the blocks of different nodes that a plan lifts by the same fixes.
+type BlockID struct {
+	check               Check
+	object, key, detail string
+}
+
+// ID identifies a block after [Fixer.ForWorkload], without the work of extending it.
+func (f *Fixer) ID(b Block) BlockID {
+	id := BlockID{check: b.Check, object: b.Object(), key: b.Key}
+	switch {
+	case f.ofWorkload(b):
+	case len(b.PDBs) > 0: // only unready pods have fixes of their own
+		for _, pod := range b.Pods {
+			if HasReady(pod, corev1.ConditionFalse) {
+				id.detail += pod.Name + " "
+			}
+		}
+	case b.Check == Check(placement.ByConsolidateAfter):
+		id.detail = b.Node.Name()
+	case len(b.Pods) > 0:
+		id.detail = b.Node.Name() + " " + b.Pods[0].Name
+	default:
+		id.detail = b.Node.Labels()[corev1.LabelInstanceTypeStable]
+	}
+	return id
+}
+
+func (f *Fixer) poolOf(n *disruption.Node) *karpenter.NodePool {
+	name, _ := n.NodePool()
+	return f.Cluster.Pools[name]
+}
+
+// sizeOf is at least 1, because every percentage of no nodes is 0.
+func (f *Fixer) sizeOf(pool *karpenter.NodePool) int { return max(f.Sizes[pool.Name], 1) }
+
+func (f *Fixer) pdbNamed(name types.NamespacedName) *policyv1.PodDisruptionBudget {
+	if f.pdbs == nil {
+		f.pdbs = map[types.NamespacedName]int{}
+		for i := range slices.Backward(f.PDBs) {
+			f.pdbs[types.NamespacedName{Namespace: f.PDBs[i].Namespace, Name: f.PDBs[i].Name}] = i
+		}
+	}
+	if i, ok := f.pdbs[name]; ok {
+		return &f.PDBs[i]
+	}
+	return nil
+}
+
+func (f *Fixer) simulator() *placement.Planner {
+	switch {
+	case f.of != nil:
+		return f.of.Planner()
+	case f.planner == nil:
+		f.planner = f.in.Planner().With(&f.Cluster, f.Known)
+	}
+	return f.planner
+}
+
+// optional is the list for a fix that may not apply.
+func optional(fix FixOption, ok bool) []FixOption {
+	if !ok {
+		return nil
+	}
+	return []FixOption{fix}
+}

@@ -1,0 +1,125 @@
+package scaledown
+
+import (
+	"slices"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
+)
+
+// Settlement is a forecast: where the cluster ends up if nobody acts.
+type Settlement struct {
+	*placement.Settlement
+	// Removes has the index of the command that removes each of the cluster's nodes, by name.
+	Removes map[string]int
+}
+
+// Removed reports whether a command removes the node.
+func (s *Settlement) Removed(node string) bool {
+	_, removed := s.Removes[node]
+	return removed
+}
+
+// Complete reports whether the simulation ran until the autoscalers had nothing left to do.
+func (s *Settlement) Complete() bool { return s.Simulated && !s.Bounded }
+
+// Sizes adds up the NodePools and node groups, before and after the simulation.
+func Sizes(s *placement.Settlement) (now, settled placement.Size) {
+	for _, pool := range slices.Concat(s.Pools, s.Groups) {
+		now, settled = now.Plus(pool.Now), settled.Plus(pool.Settled)
+	}
+	return now, settled
+}
+
+// Effort is the budget of simulation of one command, in the simulator's unit. 10 million take about a second of CPU time.
+type Effort struct {
+	Limit, Spent int
+	// PerForecast bounds one forecast. Zero is the simulator's own limit.
+	PerForecast int
+}
+
+// Limits of the effort of explain and scan. They grow in proportion to the cluster.
+const (
+	minForecastEffort = 20_000_000
+	effortPerObject   = 600
+	forecastsInBudget = 3
+	// baseVerdictEffort is added for the verdicts of all nodes together, each of which looks at every other node.
+	baseVerdictEffort = 2_300_000
+)
+
+func (c *Cluster) effortBySize() int { return effortPerObject * (len(c.Pods) + len(c.Nodes)) }
+
+// EffortOf is the budget that the cluster shares with its variants.
+func EffortOf(c *Cluster) *Effort {
+	if c.effort.Limit == 0 {
+		c.effort.PerForecast = max(minForecastEffort, c.effortBySize())
+		c.effort.Limit = forecastsInBudget * c.effort.PerForecast
+	}
+	return c.effort
+}
+
+// LargeCluster is the number of nodes above which a forecast with edits continues the one without, which takes less effort.
+const LargeCluster = 50
+
+// Forecast simulates both autoscalers on an overlay. before is the forecast without the overlay's last edits, or nil.
+func Forecast(o *Overlay, before *Settlement, effort *Effort) *Settlement {
+	known := WithGroups(o)
+	out := &Settlement{Removes: map[string]int{}}
+	switch {
+	case before != nil && before.Complete() && len(o.Cluster.Nodes) > LargeCluster:
+		out.Settlement = before.Resume(&o.Cluster, known)
+	case effort.PerForecast > 0:
+		out.Settlement = o.in.Planner().With(&o.Cluster, known).SettleWithin(effort.PerForecast)
+	default:
+		out.Settlement = o.in.Planner().SettleVariant(&o.Cluster, known)
+	}
+	effort.Spent += out.Effort
+	for i, command := range out.Commands {
+		for _, n := range command.Removed {
+			out.Removes[n.Name()] = i
+		}
+	}
+	return out
+}
+
+// WithGroups adds Cluster Autoscaler's node groups to the simulator's inputs, with the flags that the edits have set.
+func WithGroups(o *Overlay) placement.Known {
+	known := o.Known
+	if len(o.in.Autoscaler().Status.Groups) == 0 {
+		return known
+	}
+	groups := GroupsOf(o.in).Known()
+	known.Groups, known.NodeClaimsUnknown, known.PoolsUnknown = groups.Groups, groups.NodeClaimsUnknown, groups.PoolsUnknown
+	if o.autoscaler != nil {
+		known.Groups = slices.Clone(known.Groups)
+		for i := range known.Groups {
+			known.Groups[i].Settings = o.autoscaler.Settings
+		}
+	}
+	return known
+}
+
+// Settlement is the cluster's forecast, which is simulated once. That of a variant is bounded once the budget is spent.
+func (c *Cluster) Settlement() *Settlement {
+	switch effort := EffortOf(c); {
+	case c.settlement != nil:
+	case c.base == nil:
+		c.settlement = Forecast(new(OverlayOf(c)), nil, effort)
+	case effort.Spent >= effort.Limit:
+		c.settlement = &Settlement{Settlement: &placement.Settlement{Bounded: true}}
+	case c.continues != nil:
+		c.settlement = Forecast(c.overlay, c.continues(), effort)
+	default:
+		c.settlement = Forecast(c.overlay, nil, effort)
+	}
+	return c.settlement
+}
+
+// AfterFix is [Cluster.After] for edits that only lift blockers, so that the variant's forecast may continue the cluster's.
+func AfterFix(c *Cluster, edits []change.Edit) (*Cluster, error) {
+	after, err := c.After(edits)
+	if err == nil {
+		after.continues = c.Settlement
+	}
+	return after, err
+}
