@@ -75,7 +75,7 @@ func (o *explainOptions) explainIn(ctx context.Context, s *snapshot.Snapshot, ki
 			subject = want.Pods[i].String()
 		}
 		lost := failed[subject]
-		if lost != nil && len(want.Pods) == 0 {
+		if lost != nil && len(want.Pods) == 0 && !collect.IsNodeGone(lost) {
 			errs = append(errs, lost)
 			continue
 		}
@@ -167,9 +167,8 @@ func NewCmdExplain(streams genericiooptions.IOStreams) *cobra.Command {
 				return usageErrorf(cmd, "-l, -A and --field-selector select pods, and cannot be used with %s", args[0])
 			case ok && cmd.Flags().Changed("wait"):
 				return usageErrorf(cmd, "--wait applies only to pods and workloads")
-			case kind == kindNode && ok && pod.history.sinceFlag != "":
-				return usageErrorf(cmd, sinceHint)
 			case kind == kindNode && ok:
+				node.history = pod.history
 				return node.execute(cmd, args)
 			case kind == kindNodePool && ok:
 				pool.history = pod.history

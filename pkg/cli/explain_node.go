@@ -2,7 +2,9 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -25,6 +27,7 @@ type ExplainNodeOptions struct {
 	// set are settings of the kubelet that the question supposes.
 	set      []string
 	settings diagnose.Settings
+	history  historyOptions
 }
 
 // NewExplainNodeOptions are the defaults.
@@ -40,7 +43,7 @@ func newCmdExplainNode(o *ExplainNodeOptions) *cobra.Command {
 		Long: templates.LongDesc(`
 			The report covers the kubelet's configuration and checkpoints, and everything that stops
 			Karpenter or Cluster Autoscaler from removing the node. The name is optional if a bundle has
-			only one node.
+			only one node. For a node or NodeClaim that is gone, the report says who removed it.
 
 			On a Karpenter node, a debug pod restarts consolidateAfter. On a terminal, none is started
 			there unless the node or one of its pods has a problem, or --access=node is given.`),
@@ -61,6 +64,7 @@ func newCmdExplainNode(o *ExplainNodeOptions) *cobra.Command {
 	o.karpenter.addFlags(cmd)
 	o.karpenter.addPriceFlags(cmd)
 	o.karpenter.addZoneFlag(cmd)
+	o.history.addFlags(cmd)
 	return cmd
 }
 
@@ -71,12 +75,15 @@ func (o *ExplainNodeOptions) execute(cmd *cobra.Command, args []string) error {
 	if err := o.Validate(cmd); err != nil {
 		return err
 	}
-	return o.Run(cmd.Context())
+	if len(o.names) == 0 { // history has no NodeClaims
+		return o.Run(cmd.Context())
+	}
+	return o.history.withSinceHint(o.Run(cmd.Context()))
 }
 
 // Complete fills what arguments and flags imply.
 func (o *ExplainNodeOptions) Complete(_ *cobra.Command, args []string) error {
-	if err := o.explainOptions.complete(); err != nil {
+	if err := errors.Join(o.explainOptions.complete(), o.history.complete()); err != nil {
 		return err
 	}
 	o.readsOnce()
@@ -122,9 +129,14 @@ func (o *ExplainNodeOptions) onlyLooks() bool {
 
 // Run explains each node.
 func (o *ExplainNodeOptions) Run(ctx context.Context) error {
+	want := collect.Request{Removal: collect.WholeCluster, Plan: true, Removals: true}
+	goneClaims := map[string]error{} // by their arguments
 	for _, claim := range o.claims {
 		name, err := o.nodeOfClaim(ctx, claim)
-		if err != nil {
+		if collect.IsNodeGone(err) || errors.As(err, new(missingClaimError)) {
+			name, want.GoneClaims = claimPrefix+claim, append(want.GoneClaims, claim)
+			goneClaims[name] = err
+		} else if err != nil {
 			return err
 		}
 		o.names = append(o.names, name)
@@ -136,11 +148,28 @@ func (o *ExplainNodeOptions) Run(ctx context.Context) error {
 		}
 		o.names = []string{name}
 	}
+	want.Nodes = slices.DeleteFunc(slices.Clone(o.names), func(name string) bool { return goneClaims[name] != nil })
+	if o.from == "" && o.history.since > 0 {
+		var err error
+		if want.History, err = o.history.request(); err != nil {
+			return err
+		}
+	}
 	o.cluster.answerFirst, o.cluster.spareTimers = true, o.onlyLooks()
 	options := diagnose.Options{At: o.at, Set: o.settings, Shrink: o.karpenter.options()}
-	return o.explain(ctx, report.NodeReport, o.names, collect.Request{Nodes: o.names, Removal: collect.WholeCluster, Plan: true}, func(s *snapshot.Snapshot, name string) (report.Report, error) {
+	return o.explain(ctx, report.NodeReport, o.names, want, func(s *snapshot.Snapshot, name string) (report.Report, error) {
+		if err := goneClaims[name]; err != nil {
+			if r, ok := diagnose.GoneNodeClaim(s, strings.TrimPrefix(name, claimPrefix), options); ok {
+				return r, nil
+			}
+			return report.Report{}, err
+		}
 		if options.Removal == nil {
+			options.History = o.history.read(s)
 			options.Removal = diagnose.ReadRemoval(s, options)
+		}
+		if o.history.since > 0 && slices.Contains(s.NodeNames(), name) {
+			tell(o.ErrOut, hinted+"node "+name+" exists, and --since applies only to one that is gone; for its pool's history, use explain nodepool")
 		}
 		return diagnose.Node(s, name, options)
 	})

@@ -11,6 +11,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 )
 
+const claimPrefix = "nodeclaim/"
+
+// missingClaimError says that a bundle lacks a NodeClaim.
+type missingClaimError struct{ error }
+
 func isNodeClaim(resource string) bool {
 	return slices.Contains([]string{"nodeclaim", "nodeclaims"}, strings.TrimSuffix(strings.ToLower(resource), ".karpenter.sh"))
 }
@@ -45,7 +50,7 @@ func (o *sourceOptions) nodeOfStoredClaim(name string) (string, error) {
 	}
 	data, err := s.CustomList(collect.NodeClaims)
 	if err != nil {
-		return "", fmt.Errorf("the bundle has no NodeClaims: %w", err)
+		return "", missingClaimError{fmt.Errorf("the bundle has no NodeClaims: %w", err)}
 	}
 	claims, err := karpenter.DecodeNodeClaims(data)
 	for i := range claims {
@@ -56,5 +61,5 @@ func (o *sourceOptions) nodeOfStoredClaim(name string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return "", fmt.Errorf("%s %q not found in the bundle", collect.NodeClaims, name)
+	return "", missingClaimError{fmt.Errorf("%s %q not found in the bundle", collect.NodeClaims, name)}
 }

@@ -107,7 +107,7 @@ func (o *ExplainPodOptions) validateAndRun(cmd *cobra.Command) error {
 	if err := o.Validate(cmd); err != nil {
 		return err
 	}
-	return o.withTypeHint(o.Run(cmd.Context()))
+	return o.withTypeHint(o.history.withSinceHint(o.Run(cmd.Context())))
 }
 
 // Complete fills what arguments and flags imply.

@@ -14,6 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/collect/history"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
 // prometheusVariable names the Prometheus where no flag does.
@@ -34,7 +35,7 @@ type historyOptions struct {
 }
 
 // sinceHint is the hint for --since on a command that has no history.
-const sinceHint = "--since applies only to pods, workloads and NodePools: use explain deploy/NAME --since=12h, or top pods --since=12h"
+const sinceHint = "--since applies only to pods, workloads, NodePools and nodes that are gone: use explain deploy/NAME --since=12h, or top pods --since=12h"
 
 func (o *historyOptions) addFlags(cmd *cobra.Command) {
 	flags := cmd.Flags()
@@ -122,6 +123,18 @@ func (o *historyOptions) request() (*collect.History, error) {
 // read returns the snapshot's history for the requested time range.
 func (o *historyOptions) read(s *snapshot.Snapshot) *diagnose.History {
 	return diagnose.ReadHistory(s, o.since, o.until)
+}
+
+// withSinceHint adds to the error about a pod, node or Job that does not exist that history may know it.
+func (o *historyOptions) withSinceHint(err error) error {
+	var missing *diagnose.NotFoundError
+	var noWorkload *workload.NotFoundError
+	notInBundle := errors.As(err, &missing) && missing.What != "containers"
+	podGone := collect.IsGone(err) && !errors.As(err, &noWorkload)
+	if o.since > 0 || !notInBundle && !podGone && !collect.IsNodeGone(err) {
+		return err
+	}
+	return errors.Join(err, errors.New("events last an hour; for an earlier removal, add --since=24h to read Prometheus"))
 }
 
 // parseDays reads a duration that may be in days.

@@ -136,6 +136,8 @@ func (o *ExplainPodOptions) runSelection(ctx context.Context) (err error) {
 		}
 		found.Of = cmp.Or(found.Of, sel.String())
 	}
+	jobs, err := diagnose.EndedJobs(s, errors.Join(errs...), options)
+	reports, errs = append(reports, jobs...), []error{err}
 	pods := found.Pods
 	for i := range pods[:min(len(pods), sel.Most)] {
 		if err := ctx.Err(); err != nil {

@@ -29,6 +29,9 @@ type Request struct {
 	Context string
 	Pods    []types.NamespacedName
 	Nodes   []string
+	// Removals also asks who removed those of Nodes that do not exist, and the NodeClaims in GoneClaims.
+	Removals   bool
+	GoneClaims []string
 	// Select asks for the pods of a selection too, as many as its Most from their
 	// nodes.
 	Select *workload.Selection
@@ -206,7 +209,7 @@ func Collect(ctx context.Context, client *Client, want Request) (*snapshot.Snaps
 	}
 	for _, pod := range chosen {
 		c.work.Go(func() { c.podEvents(ctx, pod.name) })
-		c.work.Go(func() { c.peerEvictions(ctx, &pod.pod.ObjectMeta) })
+		c.work.Go(func() { c.peerRemovals(ctx, &pod.pod.ObjectMeta, len(want.Select.Workloads) > 0) })
 		c.owners(ctx, &pod.pod.ObjectMeta)
 		c.namespace(ctx, pod.name.Namespace)
 		c.notice(pod.name.Namespace, &pod.pod.Spec, &pod.pod.Status)
@@ -221,7 +224,9 @@ func Collect(ctx context.Context, client *Client, want Request) (*snapshot.Snaps
 		pods.Go(func() {
 			node, err := c.pod(ctx, pod)
 			if err != nil {
-				c.fail(pod.String(), err)
+				if c.fail(pod.String(), err); IsGone(err) && !want.Whole {
+					c.work.Go(func() { c.gonePod(ctx, pod, want.History != nil && want.History.Since > 0) })
+				}
 				return
 			}
 			c.work.Go(func() {
@@ -254,6 +259,9 @@ func Collect(ctx context.Context, client *Client, want Request) (*snapshot.Snaps
 	markSubjectRead()
 	if err := c.missing(ctx, want); err != nil {
 		return nil, nil, err
+	}
+	if want.Removals {
+		c.work.Go(func() { c.goneNodes(ctx, want) })
 	}
 	if want.History != nil {
 		c.work.Go(func() { c.history(ctx, want, withHistory, false) })

@@ -79,7 +79,7 @@ func (c *collector) history(ctx context.Context, want Request, chosen []selected
 		folder, ask.Window, ask.Metrics = prometheus.PeaksFolder, prometheus.NewPeakWindow(until, since), prometheus.PeakMetrics()
 		ask.Subjects = c.peakSubjects(h.Match, ask.UIDs)
 	} else {
-		ask.Subjects = c.historySubjects(want, chosen, ask.UIDs)
+		ask.Subjects, ask.Nodes = c.historySubjects(want, chosen, ask.UIDs), h.Since > 0 && want.Watched == nil
 	}
 	if len(ask.Subjects) == 0 {
 		return
@@ -232,7 +232,7 @@ func (c *collector) readHistory(ctx context.Context, named *history.Server, ask 
 func askServers[T any](ctx context.Context, client *Client, named *history.Server, forward bool, read func(history.Server) (T, error)) (T, string, error) {
 	var none T
 	if named != nil {
-		answer, err := read(*named)
+		answer, err := read(client.withRequestPolicy(*named))
 		return answer, named.Name, at(named.Name, err)
 	}
 	services, err := client.historyServices(ctx)
@@ -246,7 +246,7 @@ func askServers[T any](ctx context.Context, client *Client, named *history.Serve
 		if forward && !service.TLS() && isProxyDenied(err) {
 			err = client.forwardTo(ctx, service, func(pod history.Server) error {
 				server = pod
-				answer, err = read(pod)
+				answer, err = read(client.withRequestPolicy(pod))
 				return err
 			})
 		}

@@ -49,8 +49,12 @@ func (c *collector) nodeObjects(ctx context.Context, names map[string]bool, aske
 			if object.asked {
 				object.data, object.err = c.getNode(required(ctx), name)
 			}
-			if err := object.err; err != nil && object.asked && (hasStatus(err, http.StatusNotFound) || !hasAnyStatus(err)) {
-				c.fail(name, subjectError(err, fmt.Sprintf("nodes %q not found", name), "get nodes"))
+			if hasStatus(object.err, http.StatusNotFound) {
+				c.fail(name, nodeGoneError(fmt.Sprintf("nodes %q not found", name)))
+				return
+			}
+			if err := object.err; err != nil && !hasAnyStatus(err) {
+				c.fail(name, subjectError(err, "", "get nodes"))
 				return
 			}
 			mu.Lock()

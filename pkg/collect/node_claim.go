@@ -18,7 +18,7 @@ func NodeOfClaim(ctx context.Context, client *Client, name string) (string, erro
 	}
 	data, err := client.get(ctx, "/apis/karpenter.sh/v1/nodeclaims/"+url.PathEscape(name), nil)
 	if hasStatus(err, http.StatusNotFound) {
-		return "", fmt.Errorf("%s %q not found", NodeClaims, name)
+		return "", nodeGoneError(fmt.Sprintf("%s %q not found", NodeClaims, name))
 	}
 	if err != nil {
 		return "", subjectError(err, "", "get "+NodeClaims)

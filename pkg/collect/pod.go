@@ -63,7 +63,7 @@ func (c *collector) pod(ctx context.Context, name types.NamespacedName) (node st
 		return "", err
 	}
 	c.owners(ctx, &pod.Metadata)
-	c.work.Go(func() { c.peerEvictions(ctx, &pod.Metadata) })
+	c.work.Go(func() { c.peerRemovals(ctx, &pod.Metadata, false) })
 	if by := metav1.GetControllerOfNoCopy(&pod.Metadata); by != nil && by.Kind == "DaemonSet" && pod.Status.Phase == corev1.PodPending {
 		c.work.Go(func() { c.events(ctx, name.Namespace, by.Kind, by.Name) }) // of pods before it that failed
 	}

@@ -132,7 +132,7 @@ func (c *collector) removal(ctx context.Context, want Request) {
 			c.nodeClasses(ctx, want.NodeClasses)
 		})
 	}
-	if h := want.History; h != nil && h.Since > 0 {
+	if h := want.History; h != nil && h.Since > 0 && !want.Removals {
 		if served {
 			part.Go(func() { c.controllerHistory(ctx, want, ofKarpenter, h.NodePools) })
 		}
@@ -157,6 +157,7 @@ func (c *collector) removal(ctx context.Context, want Request) {
 	if part.Wait(); autoscaled {
 		c.forNodeGroups(ctx)
 	}
+	c.emptiedNodes(ctx, want.NodeUsage)
 }
 
 // budgets reads what the budgets of some pools, or of all, are counted over.

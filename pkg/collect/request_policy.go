@@ -112,7 +112,7 @@ func (c *Client) repeat(ctx context.Context, attempt func() ([]byte, time.Durati
 func isPassing(err error) bool {
 	var server *serverError
 	var status *statusError
-	return errors.As(err, &server) && server.passing || errors.As(err, &status) && isUnavailable(status.code)
+	return errors.As(err, &server) && server.passing || errors.As(err, &status) && isUnavailable(status.code) || isOverloaded(err)
 }
 
 func isUnavailable(code int) bool {

@@ -73,6 +73,9 @@ func (c *collector) choose(ctx context.Context, sel workload.Selection) ([]selec
 	for _, ref := range sel.Workloads {
 		if err := c.workload(ctx, ref, &all); err != nil {
 			c.fail(ref.String(), err)
+			if ref.Kind.Kind == workload.Job.Kind && (IsGone(err) || errors.As(err, new(*workload.NoPodsError))) {
+				c.work.Go(func() { c.endedJob(ctx, ref) })
+			}
 		} else {
 			whole = append(whole, podscope.OfWorkload(ref))
 		}

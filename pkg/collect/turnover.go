@@ -1,77 +1,27 @@
 package collect
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"maps"
 	"net/url"
-	"regexp"
 	"slices"
 	"sync"
 	"time"
-
-	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/collect/history"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/prometheus"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
-	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
 const (
 	// maxShortLivedNodes bounds the nodes of each NodePool whose pods budgets reads.
 	maxShortLivedNodes = 5
 )
-
-// peerEvictions reads the events in which an autoscaler evicted another pod of the same workload. Such pods are gone, so only their names
-// identify the workload.
-func (c *collector) peerEvictions(ctx context.Context, pod *metav1.ObjectMeta) {
-	peers := workload.PeerNames(pod)
-	names, err := regexp.Compile("^(?:" + peers + ")$")
-	if peers == "" || err != nil {
-		return
-	}
-	read, _ := c.asked.LoadOrStore("evictions in "+pod.Namespace, sharedRead(func() map[string][]json.RawMessage { return c.evictionsIn(ctx, pod.Namespace) }))
-	for name, events := range read.(func() map[string][]json.RawMessage)() {
-		if !names.MatchString(name) {
-			continue
-		}
-		for _, e := range events {
-			_ = c.keep("events", e)
-		}
-	}
-}
-
-// evictionsIn are the autoscalers' eviction events in a namespace, by the name of the pod.
-func (c *collector) evictionsIn(ctx context.Context, namespace string) map[string][]json.RawMessage {
-	out := map[string][]json.RawMessage{}
-	var mu sync.Mutex
-	var reading sync.WaitGroup
-	for _, selector := range []string{"reason=Evicted,source=" + karpenterSource, "reason=ScaleDown,source=" + autoscalerSource} {
-		reading.Go(func() {
-			err := c.client.each(ctx, "/api/v1/namespaces/"+url.PathEscape(namespace)+"/events", url.Values{"fieldSelector": {selector}}, wholeObjects, func(l listed) error {
-				var e corev1.Event
-				if err := l.decode(&e); err == nil && e.InvolvedObject.Kind == "Pod" {
-					mu.Lock()
-					defer mu.Unlock()
-					out[e.InvolvedObject.Name] = append(out[e.InvolvedObject.Name], bytes.Clone(l.data))
-				}
-				return nil
-			})
-			if err != nil {
-				c.gap("cluster/events.json", err, "list events in namespace "+namespace)
-			}
-		})
-	}
-	reading.Wait()
-	return out
-}
 
 // keptClaims are the NodeClaims that have been read, by name.
 func (c *collector) keptClaims() (out []karpenter.NodeClaim) {

@@ -19,7 +19,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// Node explains one node. Errors: *NotFoundError.
+// Node explains one node, or who removed it. Errors: *NotFoundError.
 func Node(s *snapshot.Snapshot, name string, o Options) (report.Report, error) {
 	if names := s.NodeNames(); len(names) == 1 {
 		if _, isLog := s.OnlyLog(); (isLog && s.Unnamed()) || fragment.IsUnknown(names[0]) { // the input does not contradict any name
@@ -27,6 +27,9 @@ func Node(s *snapshot.Snapshot, name string, o Options) (report.Report, error) {
 		}
 	}
 	if known := s.NodeNames(); !slices.Contains(known, name) {
+		if r, ok := goneNode(s, name, o); ok {
+			return r, nil
+		}
 		return report.Report{}, &facts.NotFoundError{What: "nodes", Name: name, Known: known}
 	}
 	n := facts.NewNode(s, name, o.At)

@@ -1,6 +1,7 @@
 package diagnose
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/removals"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/lifecycle"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/past"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/termination"
@@ -22,19 +24,35 @@ import (
 type History struct {
 	data *prometheus.History // nil without one
 	gaps gap.Log
+	// nodes is that of the nodes which pods were removed from. nodesUnread says why it is nil.
+	nodes       *prometheus.Nodes
+	nodesUnread string
 }
 
 // ReadHistory reads the snapshot's history of the period since, which ends at until. With zero values it reads all of it.
 func ReadHistory(s *snapshot.Snapshot, since time.Duration, until time.Time) *History {
 	h := &History{}
 	h.data = past.Read(s, &h.gaps, since, until)
+	var err error
+	if h.nodes, err = prometheus.ReadNodes(s.File, since, until); err != nil {
+		h.nodesUnread = "the history of its node: " + err.Error()
+		if snapshot.Reason(err) == snapshot.ReasonRefused || snapshot.Reason(err) == snapshot.ReasonNotCollected {
+			h.nodesUnread = "the history of its node, which was not collected"
+		}
+	}
 	return h
+}
+
+// wholeHistory is for callers that pass none.
+func wholeHistory(s *snapshot.Snapshot) *History {
+	type key struct{}
+	return s.Derived(key{}, func() any { return ReadHistory(s, 0, time.Time{}) }).(*History)
 }
 
 func (o Options) history(s *snapshot.Snapshot, gaps *gap.Log) *prometheus.History {
 	h := o.History
 	if h == nil {
-		h = ReadHistory(s, 0, time.Time{})
+		h = wholeHistory(s)
 	}
 	gaps.Join(&h.gaps)
 	return h.data
@@ -52,7 +70,7 @@ func GonePods(s *snapshot.Snapshot, o Options) []report.Report {
 	}
 	var out []report.Report
 	for _, pod := range past.GonePods(h, pods) {
-		if r := gonePod(s, o, h, &pod); len(r.Findings) > 0 && r.Findings[0].Severity != report.Info {
+		if r := gonePod(s, o, h, &pod); hadProblem(r) {
 			out = append(out, r)
 		}
 	}
@@ -60,6 +78,13 @@ func GonePods(s *snapshot.Snapshot, o Options) []report.Report {
 		return a.Findings[0].Severity.Rank() - b.Findings[0].Severity.Rank()
 	})
 	return out
+}
+
+// hadProblem reports whether a deleted pod's report has more than its removal, which the finding of its workload lists.
+func hadProblem(r report.Report) bool {
+	return slices.ContainsFunc(r.Findings, func(f report.Finding) bool {
+		return f.Severity != report.Info && (len(f.Removals) == 0 || f.Category() == report.CategoryEvicted)
+	})
 }
 
 // explainDeletedPod explains a pod that is only in the history or in events. It returns false if neither has it.
@@ -74,8 +99,24 @@ func explainDeletedPod(s *snapshot.Snapshot, pods []corev1.Pod, namespace, name 
 	return explainByEvents(s, o, namespace, name)
 }
 
-// explainByEvents explains a pod of which there are only events. It counts as deleted if the list of pods was read.
+// removalOf is the record of a pod that the snapshot does not have. One that rests on the pod's absence needs the list of pods.
+func (o Options) removalOf(n *facts.Node, namespace, name string) (removals.Record, bool) {
+	r, ok := removals.Read(n.Snap, n.At).Pod(namespace, name, "")
+	if past := o.removals(n).Select(func(r removals.Record) bool {
+		return r.Subject.Name == name && (namespace == "" || r.Subject.Namespace == namespace)
+	}); len(past) > 0 {
+		r, ok = past[len(past)-1], true
+	}
+	_, unread := n.Snap.Pods()
+	return r, ok && (unread == nil || !r.Unconfirmed)
+}
+
+// explainByEvents explains a pod of which there are only traces. It counts as deleted if the list of pods was read.
 func explainByEvents(s *snapshot.Snapshot, o Options, namespace, name string) (report.Report, bool) {
+	removal, removed := o.removalOf(facts.NewNode(s, "", o.At), namespace, name)
+	if removed {
+		namespace = removal.Subject.Namespace
+	}
 	all, _ := s.Events()
 	var events []corev1.Event
 	for _, e := range all {
@@ -83,21 +124,23 @@ func explainByEvents(s *snapshot.Snapshot, o Options, namespace, name string) (r
 			events, namespace = append(events, e), of.Namespace
 		}
 	}
-	if len(events) == 0 {
+	if len(events) == 0 && !removed {
 		return report.Report{}, false
 	}
 	slices.SortStableFunc(events, func(a, b corev1.Event) int { return facts.LastSeen(a).Compare(facts.LastSeen(b)) })
 	pod := lifecycle.PodOfEvents(namespace, name, events)
-	n := facts.NewNode(s, pod.Spec.NodeName, o.At)
+	n := facts.NewNode(s, cmp.Or(pod.Spec.NodeName, removal.Node), o.At)
 	c := facts.NewUnreadPod(n, pod)
 	_, unread := s.Pods()
 	deleted := unread == nil
-	findings := termination.Gone(c)
-	if len(findings) == 0 {
-		findings = lifecycle.ByEvents(c, deleted)
+	var findings []check.Finding
+	if !removed || removal.Own == nil { // a failure of the pod may be why it was deleted
+		if findings = lifecycle.ByEvents(c, deleted); len(findings) == 0 && deleted {
+			findings = termination.LastSeen(c)
+		}
 	}
-	if len(findings) == 0 && deleted {
-		findings = termination.LastSeen(c)
+	if removed {
+		findings = withRemoval(findings, termination.Gone(n, removal))
 	}
 	if len(findings) == 0 {
 		return report.Report{}, false
@@ -106,7 +149,7 @@ func explainByEvents(s *snapshot.Snapshot, o Options, namespace, name string) (r
 	return withFailedReads(s, report.Report{
 		APIVersion: report.APIVersion,
 		Kind:       report.PodReport,
-		Metadata:   report.Metadata{Namespace: pod.Namespace, Name: name, UID: string(pod.UID)},
+		Metadata:   report.Metadata{Namespace: pod.Namespace, Name: name, UID: string(cmp.Or(removal.UID, pod.UID)), Node: removal.Node},
 		ObservedAt: metav1.NewTime(n.At),
 		Versions:   n.Versions(),
 		Answer:     answer,
@@ -114,13 +157,31 @@ func explainByEvents(s *snapshot.Snapshot, o Options, namespace, name string) (r
 	}), true
 }
 
+// withRemoval adds why a pod is gone to its problems. The kubelet's eviction is reported once.
+func withRemoval(problems []check.Finding, gone check.Finding) []check.Finding {
+	problems = slices.DeleteFunc(problems, func(f check.Finding) bool { return f.Code.Role() == report.RoleHealthy })
+	if i := slices.IndexFunc(problems, func(f check.Finding) bool { return f.Category() == report.CategoryEvicted }); i >= 0 {
+		problems[i].Removals = gone.Removals
+		return problems
+	}
+	return append(problems, gone)
+}
+
 func gonePod(s *snapshot.Snapshot, o Options, h *prometheus.History, pod *corev1.Pod) report.Report {
 	n := facts.NewNode(s, pod.Spec.NodeName, o.At)
+	removal, removed := o.removalOf(n, pod.Namespace, pod.Name)
+	if len(pod.OwnerReferences) == 0 {
+		past.Adopt(pod, removal)
+	}
 	existing, _ := s.Pods()
 	c := past.NewGonePod(facts.NewUnreadPod(n, pod), h, existing)
 	gaps := &gap.Log{}
 	o.history(s, gaps)
-	q := questionOf(s, c.FindingsOfGone(o.Container))
+	found := c.FindingsOfGone(o.Container)
+	if removed {
+		found = withRemoval(found, termination.Gone(n, removal))
+	}
+	q := questionOf(s, found)
 	q.Gaps = gaps.List
 	findings, answer := q.Answer()
 	return report.Report{

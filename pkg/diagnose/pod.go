@@ -86,7 +86,7 @@ func podQuestion(c *facts.Pod, o Options) check.Question {
 	var history *prometheus.History
 	withHistory := check.Combiner[*facts.Pod]{Combine: func(c *facts.Pod, findings []check.Finding) []check.Finding {
 		if history = o.history(c.Snap, c.Gaps); history != nil {
-			findings = past.Merge(c, findings, history)
+			findings = termination.WithHistory(c, past.Merge(c, findings, history), o.removals(c.Node))
 		}
 		check.Order(findings)
 		return findings
@@ -142,5 +142,6 @@ func describePod(c *facts.Pod, findings []check.Finding, d *check.Draft) {
 		d.Again = change.ExplainPod(c.Object.Namespace, c.Object.Name)
 	}
 	d.About = describeFragment(c, d.Subject, d.About)
+	describeRemovals(d)
 	describeRun(c, d)
 }

@@ -38,6 +38,8 @@ func TestRegisteredCodes(t *testing.T) {
 	registered := map[report.Code]bool{
 		report.NothingHappened:    true, // of a history without findings
 		report.RecreatedOtherwise: true, // of supposed settings
+		report.NodeRemoved:        true, // of what is gone
+		report.JobEnded:           true,
 		report.PodNotCreated:      true, // of workloads without pods
 	}
 	for _, code := range bundletest.Codes(podRules, nodeRules) {

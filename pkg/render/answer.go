@@ -48,6 +48,8 @@ func (p *page) answer(r report.Report, others ...report.Metadata) {
 		return
 	}
 	p.out.WriteString(p.fitted(r, others))
+	p.removals(r)
+	p.noteRemovals(r)
 }
 
 // layout is how much of an answer's optional parts is shown.
@@ -327,10 +329,12 @@ func SelectionAnswer(w io.Writer, list report.List, s Style) error {
 		if next >= len(list.Items) {
 			break
 		}
-		if i > 0 {
-			p.blank()
+		if !p.repeatsRemovals(list.Items[next]) {
+			if i > 0 {
+				p.blank()
+			}
+			p.answer(list.Items[next], v.Pods[min(1, len(v.Pods)):]...)
 		}
-		p.answer(list.Items[next], v.Pods[min(1, len(v.Pods)):]...)
 		next += max(len(v.Pods), 1)
 	}
 	of := fmt.Sprintf("%s: %s", sel.Of, countOf(sel.Pods, "pod"))

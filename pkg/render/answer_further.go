@@ -63,7 +63,7 @@ func alsoAffected(a report.Answer, r report.Report, others []report.Metadata, s 
 	if len(r.Findings) > 0 {
 		notes = otherContainers(r.Findings[r.LeadIndex()].Alike, s)
 	}
-	if len(others) > 0 {
+	if len(others) > 0 && !a.Code.Has(report.OfWorkload) {
 		names, on := podNames(others)
 		notes = append(notes, Also(a)+names+on)
 	}
@@ -123,7 +123,7 @@ func (p *page) also(r report.Report) (text string) {
 	lead := r.LeadIndex()
 	about := r.Findings[lead].Subject
 	for i, f := range r.Findings {
-		if i == lead || f.Repeats || !isContext(f) {
+		if i == lead || f.Repeats || !isContext(f) || i == removalsBeside(r) {
 			continue
 		}
 		item := f.Headline

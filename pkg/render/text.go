@@ -41,7 +41,9 @@ type page struct {
 	paths   paths
 	// explained: the report has said what absent means.
 	explained bool
-	out       strings.Builder
+	// shownRemovals are the workloads whose removed pods the screen has listed.
+	shownRemovals map[report.Subject]bool
+	out           strings.Builder
 }
 
 func (p *page) flush(w io.Writer) error {

@@ -123,7 +123,7 @@ func TestFindingPages(t *testing.T) {
 
 // terminations are in the group Memory, because the same checks decide them, but a reader would not look for them there.
 var terminations = []report.Code{
-	report.PodNotGone, report.Exit137NotOOM, report.SIGKILLUnexplained, report.RestartedByProbe, report.PodDisrupted, report.WorkloadEvicted,
+	report.PodNotGone, report.Exit137NotOOM, report.SIGKILLUnexplained, report.RestartedByProbe, report.PodDisrupted, report.WorkloadEvicted, report.JobEnded,
 	report.ProgramEnded, report.CrashedBySignal, report.ContainerRestarted, report.CrashLoopBackOff, report.EvictedNodePressure,
 	report.EvictedLocalStorage, report.EvictionUnfinished, report.EvictionNext, report.VolumeFull, report.PIDsLimitReached, report.PIDsNearLimit,
 }

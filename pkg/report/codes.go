@@ -49,6 +49,8 @@ const (
 	RestartedByProbe          Code = "restarted-by-probe"
 	PodDisrupted              Code = "pod-disrupted"
 	WorkloadEvicted           Code = "workload-evicted"
+	JobEnded                  Code = "job-ended"
+	NodeRemoved               Code = "node-removed"
 	ProgramLackedMemory       Code = "program-lacked-memory"
 	ProgramEnded              Code = "program-ended"
 	CrashedBySignal           Code = "crashed-by-signal"

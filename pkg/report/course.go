@@ -25,6 +25,7 @@ type SpanKind string
 const (
 	SpanKilled  SpanKind = "killed"
 	SpanEnded   SpanKind = "ended"
+	SpanRemoved SpanKind = "removed"
 	SpanPartly  SpanKind = "in part"
 	SpanMostly  SpanKind = "mostly"
 	SpanUnknown SpanKind = "not known"

@@ -194,6 +194,8 @@ type Finding struct {
 	Figures  []Figure `json:"figures,omitempty"`
 	// Course is when it happened, where more than one moment is known.
 	Course *Course `json:"course,omitempty"`
+	// Removals are the records of the pods, node or Job that the finding is about, the oldest first.
+	Removals []Removal `json:"removals,omitempty"`
 	// Passing marks a state that ends by itself and is within its usual time, such as a launch. It ranks behind every lasting cause.
 	Passing bool `json:"passing,omitempty"`
 	// Past puts it behind others of its severity: it is long over.

@@ -39,6 +39,7 @@ var titles = []titleRow{
 	}},
 	{CategoryEvicted, "Evicted", []string{"evicted", "made anew"}},
 	{CategoryTerminated, "Terminated", []string{"killed", "crashed", "restarted", "restarts", "in back-off", "ended", "ended otherwise", "deleted", "gone"}},
+	{CategoryOther, "Removed", []string{"removed"}},
 	{CategoryOther, "Misconfigured", []string{
 		"wrong limits", "wrong cgroup", "wrong OOM score", "wrong unit?", "limit too small", "uneven shares", "reserves less", "wastes CPUs", "uneven cores", "on isolated CPUs",
 		"budget without effect", "open at all other times", "active at other times", "windows will move", "not protected", "setting ignored", "will be lost", "replaced again and again",

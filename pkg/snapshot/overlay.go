@@ -22,6 +22,7 @@ var ErrNoTarget = errors.New("the object was not read")
 // File and the bundle writers still show the original.
 func (s *Snapshot) With(edits ...change.Edit) (*Snapshot, error) {
 	overlay := *s
+	overlay.derived = &sync.Map{}
 	overlay.edited = map[string][]byte{}
 	maps.Copy(overlay.edited, s.edited)
 	overlay.rawIndexes = map[string]func() *rawIndex{}

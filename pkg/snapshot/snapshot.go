@@ -71,6 +71,7 @@ type Snapshot struct {
 	podsByOwner  func() map[workload.Subject][]*corev1.Pod
 	eventsFor    func() map[string][]int // indexes of events, by reason
 	nodesByName  func() map[string]int   // indexes of nodeObjects
+	derived      *sync.Map               // see Derived
 
 	mu    *sync.Mutex // a pointer, so that overlays share it with nodes
 	nodes map[string]*Node
@@ -135,7 +136,7 @@ func FromFS(fsys fs.FS) (*Snapshot, error) {
 }
 
 func newSnapshot(t tree, lim limits) (*Snapshot, error) {
-	s := &Snapshot{tree: t, limits: lim, mu: &sync.Mutex{}, masked: &sync.Map{}, seenLosses: &sync.Map{},
+	s := &Snapshot{tree: t, limits: lim, mu: &sync.Mutex{}, masked: &sync.Map{}, derived: &sync.Map{}, seenLosses: &sync.Map{},
 		nodes: map[string]*Node{}, rawIndexes: map[string]func() *rawIndex{}}
 
 	data, err := t.ReadFile(manifestName)

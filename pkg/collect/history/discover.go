@@ -69,7 +69,7 @@ func listSeries(ctx context.Context, server Server, w prometheus.Window, subject
 	for _, labels := range prometheus.KnownLabels() {
 		query.Add("match[]", subject.All(labels))
 	}
-	data, err := server.get(ctx, "/api/v1/series", query)
+	data, err := server.Get(ctx, "/api/v1/series", query)
 	if err != nil {
 		return nil, "", withHint(err)
 	}

@@ -30,8 +30,6 @@ const (
 	maxSeries = 200_000
 	// maxPeers bounds the pods that are read only to compare one with them.
 	maxPeers = 100
-	// retryDelay is the delay before the one retry.
-	retryDelay = 300 * time.Millisecond
 )
 
 // Server is a Prometheus-compatible server.
@@ -42,24 +40,12 @@ type Server struct {
 	Get func(ctx context.Context, path string, query url.Values) ([]byte, error)
 }
 
-// get retries once if the server or its proxy is overloaded.
-func (s Server) get(ctx context.Context, path string, query url.Values) ([]byte, error) {
-	data, err := s.Get(ctx, path, query)
-	var status *StatusError
-	if errors.As(err, &status) && (status.Code == http.StatusTooManyRequests || status.Code >= http.StatusBadGateway) {
-		select {
-		case <-ctx.Done():
-		case <-time.After(retryDelay):
-			return s.Get(ctx, path, query)
-		}
-	}
-	return data, err
-}
-
 // StatusError is an HTTP error response.
 type StatusError struct {
 	Code int
 	Text string
+	// RetryAfter is the response's header of that name.
+	RetryAfter string
 }
 
 func (e *StatusError) Error() string {
@@ -80,6 +66,8 @@ type Ask struct {
 	Metrics []prometheus.Metric
 	// Unasked is true if the history is read without --since, to explain a kill.
 	Unasked bool
+	// Nodes also asks for the nodes on which one of the pods has ended.
+	Nodes bool
 }
 
 // Answers are the responses, by their file names in a bundle's history folder.
@@ -95,6 +83,7 @@ var ErrNothing = errors.New("it has no data for these pods in that time range")
 // Read queries all metrics of the subjects. It fails only if there is no usable response.
 func Read(ctx context.Context, server Server, ask Ask) (Answers, error) {
 	index := prometheus.Index{Server: server.Name, Window: ask.Window, Unasked: ask.Unasked}
+	var match []string // selects the cluster
 	for i, subject := range ask.Subjects {
 		series, err := findSeries(ctx, server, ask, subject)
 		metrics := ask.Metrics
@@ -111,6 +100,9 @@ func Read(ctx context.Context, server Server, ask Ask) (Answers, error) {
 			index.Warning = cmp.Or(index.Warning, series.warning)
 		}
 		subject.Match = append(slices.Clone(subject.Match), series.match...)
+		if i == 0 {
+			match = subject.Match
+		}
 		prefix := ""
 		if i > 0 {
 			prefix = strconv.Itoa(i) + "-"
@@ -136,6 +128,9 @@ func Read(ctx context.Context, server Server, ask Ask) (Answers, error) {
 		return Answers{}, err
 	}
 	out.Files[strings.TrimPrefix(prometheus.IndexFile, prometheus.Folder+"/")] = append(data, '\n')
+	if ask.Nodes {
+		out.addNodes(ctx, server, index, match)
+	}
 	return out, nil
 }
 
@@ -167,7 +162,7 @@ var successPrefix = []byte(`{"status":"success","data":{"resultType":"matrix",`)
 
 func query(ctx context.Context, server Server, q prometheus.Query) ([]byte, error) {
 	start, end := q.Range()
-	data, err := server.get(ctx, "/api/v1/query_range", url.Values{
+	data, err := server.Get(ctx, "/api/v1/query_range", url.Values{
 		"query": {q.Query}, "start": {seconds(start)}, "end": {seconds(end)}, "step": {strconv.Itoa(q.StepSeconds)},
 	})
 	if err != nil {
@@ -191,7 +186,7 @@ func withHint(err error) error {
 		return err
 	}
 	if _, failed := prometheus.ParseAnswer([]byte(status.Text)); errors.As(failed, new(*prometheus.ServerError)) {
-		status = &StatusError{status.Code, failed.Error()}
+		status = &StatusError{Code: status.Code, Text: failed.Error()}
 	}
 	switch {
 	case status.Code == http.StatusUnprocessableEntity && strings.Contains(status.Text, "too many samples"):

@@ -140,7 +140,7 @@ func answer(client *http.Client, req *http.Request) ([]byte, error) {
 	data, err := io.ReadAll(io.LimitReader(resp.Body, snapshot.MaxFileBytes+1))
 	switch {
 	case resp.StatusCode < 200 || resp.StatusCode > 299:
-		return nil, &StatusError{resp.StatusCode, errorText(data)}
+		return nil, &StatusError{resp.StatusCode, errorText(data), resp.Header.Get("Retry-After")}
 	case err != nil:
 		return nil, err
 	case len(data) > snapshot.MaxFileBytes:

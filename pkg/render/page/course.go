@@ -19,6 +19,7 @@ var spanWords = []struct {
 }{
 	{report.SpanKilled, "killed", "killed"},
 	{report.SpanEnded, "ended", "exited"},
+	{report.SpanRemoved, "ended", "removed"},
 	{report.SpanMostly, "mostly", "throttled or stalled at least half of the time"},
 	{report.SpanPartly, "partly", "throttled or stalled less than half of the time"},
 	{report.SpanUnknown, "unknown", "not known"},
@@ -36,6 +37,7 @@ func (d *writer) courses(r report.Report, v render.View) {
 			open = true
 		}
 		d.course(*f.Course, sentence(v.Subject(f), f.Heading()))
+		d.removals(f.Removals)
 	}
 	if open {
 		d.Shut()
@@ -61,7 +63,7 @@ func (d *writer) course(c report.Course, name string) {
 		}
 		seen[s.What] = true
 		from, to := e.part(s.From.Time), e.part(s.To.Time)
-		if s.What == report.SpanKilled || s.What == report.SpanEnded {
+		if s.What == report.SpanKilled || s.What == report.SpanEnded || s.What == report.SpanRemoved {
 			at := min(max((from+to)/2, 0.004), 0.996) // moments have no width of their own
 			d.Put(markup.Line, "", markup.Class.Is(class), markup.X1.Part(at), markup.X2.Part(at), markup.Y1.Part(0), markup.Y2.Part(1))
 			continue
@@ -82,6 +84,18 @@ func (d *writer) course(c report.Course, name string) {
 	d.tables([]render.Table{t}, "")
 	d.Shut()
 	d.Shut()
+}
+
+// removals lists what each mark of a timeline stands for.
+func (d *writer) removals(all []report.Removal) {
+	if len(all) == 0 {
+		return
+	}
+	t := render.Table{Title: "Removals, with times in UTC", Heads: []string{"TIME", "NAME", "NODE", "CAUSE", "CONFIDENCE"}, Keys: 1}
+	for _, r := range all {
+		t.Rows = append(t.Rows, []string{utc(r.At), r.Subject.Name, r.Node, r.Summary, string(r.Confidence)})
+	}
+	d.tables([]render.Table{t}, "")
 }
 
 func legend(seen map[report.SpanKind]bool) string {

@@ -64,7 +64,7 @@ func groupTurnover(c *Cluster, name string) *turnover.Pool {
 		names := shortNames(all)
 		var history *prometheus.Autoscaler
 		history, t.groupHistoryErr = prometheus.ReadAutoscaler(c.Snap.File, c.options.Since, c.options.Until)
-		for i, p := range turnover.ReadGroups(c.Events, all, history, c.At) {
+		for i, p := range turnover.ReadGroups(c.Snap, all, history, c.At) {
 			p.NodePool, t.groups[all[i].Name] = names[i], p
 		}
 	}

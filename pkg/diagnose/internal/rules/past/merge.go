@@ -112,9 +112,23 @@ func (c *Pod) FindingsOfGone(container string) []check.Finding {
 	if len(findings) == 0 {
 		findings = c.Quiet()
 	}
+	if len(c.Object.OwnerReferences) == 0 {
+		withoutPodCommands(findings)
+	}
 	check.Order(findings)
 	if len(findings) > 0 && findings[0].Code != report.EvictedNodePressure { // which says so itself
 		findings[0].Figures = append(findings[0].Figures, c.Gone())
 	}
 	return findings
+}
+
+// withoutPodCommands leaves only the words of the fixes that would read or edit a pod that is gone.
+func withoutPodCommands(findings []check.Finding) {
+	for _, f := range findings {
+		for i, r := range f.Remedies {
+			if r.Intent != nil {
+				f.Remedies[i] = check.Remedy{Summary: r.Summary + " Make the change where the pod is defined: it no longer exists.", Effect: r.Effect, Alternative: r.Alternative, Guessed: r.Guessed}
+			}
+		}
+	}
 }

@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/removals"
 	"github.com/noderes/kubectl-noderes/pkg/prometheus"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -78,6 +79,19 @@ func GonePods(h *prometheus.History, existing []corev1.Pod) []corev1.Pod {
 		out = append(out, pod)
 	}
 	return out
+}
+
+// Adopt gives a deleted pod the controller that its record names, so that a fix edits the workload.
+func Adopt(pod *corev1.Pod, r removals.Record) {
+	kind, known := workload.KindOf(r.Controller.Kind)
+	if !known {
+		return
+	}
+	pod.OwnerReferences = []metav1.OwnerReference{{APIVersion: kind.APIVersion(), Kind: kind.Kind, Name: r.Controller.Name, Controller: new(true)}}
+	pod.GenerateName = r.Controller.Name + "-"
+	if hash, ok := strings.CutPrefix(r.Controller.Name, r.Workload.Name+"-"); ok && r.Workload.Kind == workload.Deployment.Kind {
+		pod.Labels = map[string]string{"pod-template-hash": hash}
+	}
 }
 
 // sameController reports whether the pod's controller could have generated that pod name.

@@ -13,6 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
+	"github.com/noderes/kubectl-noderes/pkg/internal/trace"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -141,17 +142,15 @@ func nodeBeingRemoved(c *facts.Pod) (by string, why []report.Evidence, removing 
 	}
 	why = []report.Evidence{c.APIEvidence("metadata.deletionTimestamp", check.UTC(node.DeletionTimestamp.Time), "when the node was deleted")}
 	for _, taint := range node.Spec.Taints {
-		if taint.Key == "karpenter.sh/disrupted" || taint.Key == "karpenter.sh/disruption" {
+		if t, _, ok := trace.OfTaint(taint.Key, taint.Value); ok && t.Actor == trace.Karpenter {
 			by = " by Karpenter"
 		}
 	}
-	for _, e := range c.Snap.EventsFor("DisruptionTerminating") {
-		if e.InvolvedObject.Kind == "Node" && e.InvolvedObject.Name == node.Name {
-			if _, reason, ok := strings.Cut(e.Message, ": "); ok {
-				by = " by Karpenter, reason: " + strings.ToLower(reason)
-			}
-			why = append(why, facts.EventEvidence(*e, "the reason for the removal"))
+	if s, ok := logOf(c.Node).Announced(node.Name); ok && s.Actor == trace.Karpenter {
+		if by = " by Karpenter"; s.Cause != trace.Unknown {
+			by += ", reason: " + strings.ToLower(string(s.Cause))
 		}
+		why = append(why, facts.EventEvidence(*s.Event, "the reason for the removal"))
 	}
 	return by, why, true
 }

@@ -1,6 +1,7 @@
 package termination
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/exits"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
+	"github.com/noderes/kubectl-noderes/pkg/internal/trace"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -74,12 +76,18 @@ func podDisrupted(c *facts.Pod) []check.Finding {
 	f := check.NewFinding(report.PodDisrupted, report.Proven, c.Subject(""), fmt.Sprintf("The pod was deleted %s. This was not a failure of the pod or an OOM kill.", d.headline), because...)
 	f.Reason, f.Headline = report.Reason(reason), d.headline
 	remedy := check.Remedy{Summary: d.fix}
-	if by, e := preemptor(c); reason == "PreemptionByScheduler" && by != "" {
-		f.Figures, f.Because = []report.Figure{{Name: "preemptor", Text: by}}, append(f.Because, e)
-	}
-	if e, by, ok := evictedBy(c); reason == "EvictionByEvictionAPI" && ok {
-		f.Key, f.Headline, remedy = by.key(), by.headline, by.fix
-		f.Because = append(f.Because, facts.EventEvidence(e, "event from the evicting component"))
+	var alternatives []check.Remedy
+	if r, ok := logOf(c.Node).Pod(c.Object.Namespace, c.Object.Name, c.Object.UID); ok && !c.WithoutEvents {
+		switch {
+		case reason == corev1.PodReasonPreemptionByScheduler && r.Actor == trace.Scheduler:
+			f.Figures, f.Because = preemptorFigure(c.Node, r), append(f.Because, r.Because...)
+		case reason == byEvictionAPI && isEviction(r) && r.Cause != trace.Preempted:
+			remedies := prevention(logOf(c.Node), r)
+			f.Key, f.Headline, remedy, alternatives = cmp.Or(disruptors[r.Actor].key, r.Actor), check.Headline(summaryOf(r)), remedies[0], remedies[1:]
+			if f.Because = append(f.Because, r.Because...); r.Confidence != report.Proven {
+				f.CapCause(r.Confidence)
+			}
+		}
 	}
 	if reason == "DeletionByTaintManager" {
 		remedy.Steps = change.ExplainNode(c.Node.Name)
@@ -88,8 +96,8 @@ func podDisrupted(c *facts.Pod) []check.Finding {
 			f.Because = append(f.Because, e)
 		}
 	}
-	f.Remedies = []check.Remedy{remedy}
-	if reason == "EvictionByEvictionAPI" && isBeingReplaced(c) {
+	f.Remedies = append([]check.Remedy{remedy}, alternatives...)
+	if reason == byEvictionAPI && isBeingReplaced(c) {
 		passing.Mark(&f) // evictions that recur are workload-evicted
 	}
 	return []check.Finding{f}

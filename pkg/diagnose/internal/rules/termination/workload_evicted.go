@@ -2,110 +2,153 @@ package termination
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/removals"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown/turnover"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/internal/objectref"
+	"github.com/noderes/kubectl-noderes/pkg/internal/trace"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
 func init() { podRule(workloadEvicted, report.WorkloadEvicted) }
 
-// workloadEvicted explains why a pod is new: an autoscaler evicted earlier pods of its workload.
+// workloadEvicted reports what removed earlier pods of the workload, as far as events show.
 func workloadEvicted(c *facts.Pod) []check.Finding {
-	ref, _ := workload.Of(&c.Object.ObjectMeta)
-	if c.WithoutEvents || ref.Kind.Kind == workload.DaemonSet.Kind || c.Object.DeletionTimestamp != nil {
+	if !hasEarlierPods(c) {
 		return nil
 	}
-	evictions := earlierEvictions(c)
-	if len(evictions) == 0 {
-		return nil
+	log := logOf(c.Node)
+	all := earlierPods(c, log.OfWorkload(log.WorkloadOf(c.Object)))
+	from, when := c.At.Add(-removals.EventTTL), "in the last hour"
+	if len(all) > 0 && all[0].At.Time.Before(from) { // this API server keeps events for longer
+		when = "since " + c.Clocks([]time.Time{all[0].At.Time})
 	}
-	counts := map[report.Reason]int{}
-	var times []time.Time
-	for _, e := range evictions {
-		counts[e.Reason]++
-		times = append(times, e.At)
+	return removedPods(c, all, from, c.At, when)
+}
+
+// WithHistory replaces the finding of [workloadEvicted] by one for the time range of a history.
+func WithHistory(c *facts.Pod, findings []check.Finding, h *removals.History) []check.Finding {
+	if h == nil || !hasEarlierPods(c) {
+		return findings
 	}
-	reason := turnover.Reasons(counts)[0]
-	same := slices.DeleteFunc(slices.Clone(evictions), func(e turnover.Eviction) bool { return e.Reason != reason })
-	last := same[len(same)-1]
-	headline := fmt.Sprintf("%s evicted %s %s", last.By(), check.Plural(len(same), "pod"), last.Why())
-	f := check.NewFinding(report.WorkloadEvicted, report.Proven, c.Subject(""),
-		fmt.Sprintf("The pods of %s %s were replaced: %s, last at %s.", ref.Kind.Kind, ref.Name, headline, check.UTC(last.At)),
-		facts.EventEvidence(*last.Event, "pod "+last.Event.InvolvedObject.Name+", whose name is one of this workload's"))
-	f.Reason, f.Key, f.Headline, f.Harm = reason, ref.Name, headline, float64(len(evictions))
-	f.Figures = []report.Figure{{Name: "evicted", Text: c.Clocks(times)}}
-	f.Remedies = []check.Remedy{protection(last)}
-	if c.Node.Object != nil && reason != turnover.ScaleDown {
-		if pool := c.Node.Object.Labels[karpenter.NodePoolLabel]; pool != "" {
-			f.Remedies = slices.Insert(f.Remedies, 0, check.Remedy{Summary: "Find out why the NodePool replaces its nodes, and how to slow that down.",
-				Steps: change.Plugin("explain", "nodepool", pool)})
+	w := logOf(c.Node).WorkloadOf(c.Object)
+	when := "since " + c.Clocks([]time.Time{h.From})
+	if c.At.Sub(h.Until) > removals.EventTTL {
+		when = "until " + c.Clocks([]time.Time{h.Until})
+	}
+	found := removedPods(c, earlierPods(c, h.Select(func(r removals.Record) bool { return r.Workload == w })), h.From, h.Until, when)
+	if len(found) == 0 {
+		return findings
+	}
+	return append(slices.DeleteFunc(findings, func(f check.Finding) bool { return f.Code == report.WorkloadEvicted }), found...)
+}
+
+func hasEarlierPods(c *facts.Pod) bool {
+	return !c.WithoutEvents && c.Object.DeletionTimestamp == nil && metav1.GetControllerOfNoCopy(c.Object) != nil
+}
+
+// earlierPods leaves out the pod itself, and the removals that are the normal life of its kind of workload.
+func earlierPods(c *facts.Pod, all []removals.Record) []removals.Record {
+	return slices.DeleteFunc(slices.Clone(all), func(r removals.Record) bool {
+		itself := r.Subject.Name == c.Object.Name && (r.UID == c.Object.UID || r.UID == "" && !r.At.Before(&c.Object.CreationTimestamp))
+		switch r.Controller.Kind {
+		case workload.DaemonSet.Kind: // its pods go with their nodes
+			return itself || !slices.Contains([]report.Reason{trace.Preempted, trace.NodePressure, trace.Resized, trace.DeletedByOwner}, r.Cause)
+		case workload.Job.Kind: // its pods end, and are deleted later
+			return itself || r.Own == nil && !r.ByOwner()
 		}
+		return itself || r.Unconfirmed
+	})
+}
+
+func removedPods(c *facts.Pod, all []removals.Record, from, until time.Time, when string) []check.Finding {
+	if len(all) == 0 {
+		return nil
 	}
-	if !keepsBeingEvicted(c, ref, times) {
-		f.Severity, f.Remedies = report.Info, nil
+	// What the workload's own controller does is the answer only if nothing else happened.
+	disruptions := slices.DeleteFunc(slices.Clone(all), removals.Record.ByOwner)
+	groups := byCause(disruptions)
+	if len(groups) == 0 {
+		groups = byCause(all)
+	}
+	main := representative(groups[0])
+	headline := fmt.Sprintf("%d of its pods %s removed %s", len(all), check.Verb(len(all), "was", "were"), when)
+	if by := remover(main); by != "" && len(groups[0]) == len(all) {
+		headline = fmt.Sprintf("%s removed %d of its pods %s", by, len(all), when)
+	}
+	f := removalFinding(report.WorkloadEvicted, c.Subject(""), main, fmt.Sprintf("%s %s: %s. At %s, pod %s was %s.",
+		main.Workload.Kind, main.Workload.Name, headline, check.UTC(main.At.Time), main.Subject.Name, summaryOf(main)))
+	f.Reason, f.Key, f.Headline, f.Harm = main.Cause, main.Workload.Name, check.Headline(headline), float64(len(all))
+	f.Figures, f.Remedies = rows(c.Node, all), prevention(logOf(c.Node), main)
+	if i := slices.IndexFunc(all, func(r removals.Record) bool { return r.Unread != "" }); i >= 0 {
+		f.Figures = append(f.Figures[max(0, len(f.Figures)+1-report.MaxFigures):], missingFigure(all[i])...)
+	}
+	attach(&f, all, from, until)
+	if !slices.ContainsFunc(all, isEviction) {
+		f.State = "removed"
+	}
+	if len(disruptions) == 0 {
+		f.Role = report.RoleContext
+	}
+	if !keepsBeingEvicted(c, main.Workload, disruptions) {
+		f.Severity = report.Info
+	} else if c.Node.Object != nil && main.Actor == trace.Karpenter && c.Node.Object.Labels[karpenter.NodePoolLabel] != "" {
+		f.Remedies = slices.Insert(f.Remedies, 0, check.Remedy{Summary: "Find out why the NodePool replaces its nodes, and how to slow that down.", Short: "explain the NodePool",
+			Steps: change.Plugin("explain", "nodepool", c.Node.Object.Labels[karpenter.NodePoolLabel])})
 	}
 	return []check.Finding{f}
 }
 
-// keepsBeingEvicted reports whether evictions have hit each replica twice, and outlast a rollout of nodes, which hits each once.
-func keepsBeingEvicted(c *facts.Pod, of workload.Ref, times []time.Time) bool {
-	// Before an HPA's last change, the workload had another number of replicas.
-	hpa := facts.HPAOf(c.Snap, objectref.Object{Kind: of.Kind.Kind, Namespace: c.Object.Namespace, Name: of.Name})
-	if hpa != nil && hpa.Status.LastScaleTime != nil {
-		times = slices.DeleteFunc(slices.Clone(times), hpa.Status.LastScaleTime.After)
+// remover is the subject of a headline, or "" if that would claim too much.
+func remover(r removals.Record) string {
+	switch {
+	case r.Confidence != report.Proven && r.Own == nil:
+		return ""
+	case r.Cause == trace.Rollout:
+		return "a rollout"
+	case r.Cause == trace.ScaledIn && r.Actor != trace.HPA:
+		return "a scale-in"
 	}
+	return actorOf(r)
+}
+
+func isEviction(r removals.Record) bool {
+	p, _ := phraseOf(r)
+	return slices.Contains([]string{"evicted", "preempted", "drained"}, p.verb)
+}
+
+// removalFinding is proven if the pod's own event names the actor, even if the cause is inferred.
+func removalFinding(code report.Code, subject report.Subject, r removals.Record, summary string) check.Finding {
+	f := check.NewFinding(code, report.Proven, subject, summary, slices.Clone(r.Because)...)
+	if r.Own == nil {
+		f.Cap(r.Confidence)
+	} else if r.Confidence != report.Proven {
+		f.CapCause(r.Confidence)
+	}
+	return f
+}
+
+// keepsBeingEvicted reports whether evictions have hit each replica twice, and outlast a rollout of nodes, which hits each once.
+func keepsBeingEvicted(c *facts.Pod, of report.Subject, all []removals.Record) bool {
+	// Before an HPA's last change, the workload had another number of replicas.
+	hpa := facts.HPAOf(c.Snap, objectref.Object{Kind: of.Kind, Namespace: of.Namespace, Name: of.Name})
+	all = slices.DeleteFunc(slices.Clone(all), func(r removals.Record) bool {
+		rescaled := hpa != nil && hpa.Status.LastScaleTime != nil && hpa.Status.LastScaleTime.After(r.At.Time)
+		return rescaled || r.FromHistory || r.Actor == "" && r.Cause == trace.Unknown
+	})
 	replicas, known := c.Replicas()
-	if !known || len(times) < max(turnover.LeastLoops, 2*replicas) {
+	if !known || len(all) < max(turnover.LeastLoops, 2*replicas) {
 		return false
 	}
-	return times[len(times)-1].Sub(times[0]) >= passing.Rollout
-}
-
-// earlierEvictions returns the evictions of the workload's other pods, matched by name.
-func earlierEvictions(c *facts.Pod) []turnover.Eviction {
-	peers := workload.PeerNames(&c.Object.ObjectMeta)
-	if peers == "" {
-		return nil
-	}
-	evictions := slices.DeleteFunc(turnover.Evictions(c.Snap, c.Object.Namespace, c.At), func(e turnover.Eviction) bool {
-		pod := e.Event.InvolvedObject
-		sameByTime := pod.UID == "" && !e.At.Before(c.Object.CreationTimestamp.Time)
-		return pod.Name == c.Object.Name && (pod.UID == c.Object.UID || sameByTime)
-	})
-	if len(evictions) == 0 {
-		return nil
-	}
-	names, err := regexp.Compile("^(?:" + peers + ")$")
-	return slices.DeleteFunc(evictions, func(e turnover.Eviction) bool { return err != nil || !names.MatchString(e.Event.InvolvedObject.Name) })
-}
-
-// protection is what keeps a workload available through such an eviction.
-func protection(e turnover.Eviction) check.Remedy {
-	switch {
-	case e.Reason == turnover.ScaleDown:
-		return twoReplicas.WithInstead(`Annotate the pod template with cluster-autoscaler.kubernetes.io/safe-to-evict: "false".`)
-	case turnover.Forceful(e.Reason):
-		return check.Remedy{Summary: twoReplicas.Summary + " No disruption budget or karpenter.sh/do-not-disrupt annotation keeps such a node."}
-	}
-	return twoReplicas.WithInstead(`Annotate the pod template with karpenter.sh/do-not-disrupt: "true".`)
-}
-
-// byAutoscaler words an eviction by Karpenter or Cluster Autoscaler.
-func byAutoscaler(event corev1.Event, by evictor) evictor {
-	if e, ok := turnover.EvictionOf(&event); ok {
-		by.headline, by.fix = "evicted by "+e.By()+" "+e.Why(), protection(e)
-	}
-	return by
+	return latest(all).At.Sub(all[0].At.Time) >= passing.Rollout
 }

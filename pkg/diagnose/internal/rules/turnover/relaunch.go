@@ -34,8 +34,12 @@ func (p churning) relaunches() bool {
 // explainRelaunches sets the key, the cause and the fixes of such a loop.
 func (p churning) explainRelaunches(f *check.Finding) (cause string) {
 	pod := p.neverScheduled()
+	if pod == nil && p.Emptier != nil {
+		return p.explainEmptier(f)
+	}
 	if pod == nil {
 		f.Key, f.Remedies = keyShortTimer, p.outlastCycle()
+		f.CapCause(report.Likely) // a drain can leave no trace
 		name, wait := p.timer()
 		if p.timerRaised() {
 			return fmt.Sprintf("the load returned within %s of each removal", scaledown.Span(p.LongestGap))

@@ -11,9 +11,11 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/removals"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/prometheus"
 	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
 // scaleUp is one increase of a node group's target size.
@@ -30,9 +32,10 @@ const sameScan = 30 * time.Second
 
 // ReadGroups returns the turnover of each of Cluster Autoscaler's node groups, in their order. No event names the group of a removed
 // node. It follows from the node's name, or from a scale-up that starts below the size that the one before reached. history may be nil.
-func ReadGroups(events []corev1.Event, groups []autoscaler.Group, history *prometheus.Autoscaler, at time.Time) []*Pool {
-	scaleUps, removals := readScaling(events, at)
-	for _, l := range removals {
+func ReadGroups(s *snapshot.Snapshot, groups []autoscaler.Group, history *prometheus.Autoscaler, at time.Time) []*Pool {
+	events, _ := s.Events()
+	scaleUps, removed := readScaling(events, at)
+	for _, l := range removed {
 		if i := autoscaler.NamedAfter(l.name, groups); i >= 0 {
 			l.pool = groups[i].Name
 		}
@@ -40,9 +43,11 @@ func ReadGroups(events []corev1.Event, groups []autoscaler.Group, history *prome
 	var out []*Pool
 	for _, g := range groups {
 		ups := scaleUps[g.Name]
-		attribute(removals, g, ups, at)
+		attribute(removed, g, ups, at)
 		p := &Pool{Turnover: report.Turnover{NodePool: g.Name, NodeGroup: true}}
-		p.countScaling(slices.DeleteFunc(slices.Clone(removals), func(l *life) bool { return l.pool != g.Name }), ups, int(g.Size()), at)
+		own := slices.DeleteFunc(slices.Clone(removed), func(l *life) bool { return l.pool != g.Name })
+		p.countScaling(own, ups, int(g.Size()), at)
+		p.findEmptier(removals.Read(s, at), own)
 		out = append(out, p)
 	}
 	if history != nil {

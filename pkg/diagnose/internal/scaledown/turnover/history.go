@@ -5,22 +5,13 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/removals"
 	"github.com/noderes/kubectl-noderes/pkg/prometheus"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
 // failedLaunches are the values of the label reason of karpenter_nodeclaims_disrupted_total for NodeClaims that never ran a pod.
 var failedLaunches = []string{"insufficient_capacity", "nodeclass_not_ready", "registration_timeout", "launch_timeout", "liveness"}
-
-// metricReasons are the other known values, in lower case: Karpenter 1.0 and 1.1 capitalize some. In 1.1 and 1.2, repair gives the type
-// of the node's condition.
-var metricReasons = map[string]report.Reason{
-	"underutilized": Underutilized, "empty": Empty, "drifted": Drifted, "expired": Expired, "unhealthy": Unhealthy, "garbage_collected": Deleted,
-	"spot_interrupted": Interrupted, "scheduled_change": Interrupted, "instance_stopped": Interrupted, "instance_terminated": Interrupted,
-	"capacity_reservation_interrupted": Interrupted, "instance_status_failure": Interrupted, "instance_status": Interrupted, "system_status": Interrupted,
-	"event_status": Interrupted, "ready": Unhealthy, "accelerated_hardware_ready": Unhealthy, "container_runtime_ready": Unhealthy, "kernel_ready": Unhealthy,
-	"networking_ready": Unhealthy, "storage_ready": Unhealthy,
-}
 
 // countHistory replaces the counts of the events, unless only those are high: a long time range hides turnover that has just begun.
 func (p *Pool) countHistory(h *prometheus.Karpenter) {
@@ -36,7 +27,7 @@ func (p *Pool) countHistory(h *prometheus.Karpenter) {
 			past.Launched = max(0, past.Launched-nodes)
 			continue
 		}
-		reason, known := metricReasons[strings.ToLower(label)]
+		reason, known := removals.CauseInMetrics(label)
 		if !known {
 			reason, past.OtherLabels = Deleted, append(past.OtherLabels, label)
 		}

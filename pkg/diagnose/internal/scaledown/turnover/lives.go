@@ -5,14 +5,15 @@ import (
 	"maps"
 	"regexp"
 	"slices"
-	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/removals"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/internal/trace"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -34,16 +35,6 @@ type life struct {
 	others int
 }
 
-// voluntary is the reason that ends a message such as "Disrupting NodeClaim: Underutilized". Older versions append the decision.
-func voluntary(message string) report.Reason {
-	_, text, _ := strings.Cut(message, ": ")
-	text, _, _ = strings.Cut(text, "/")
-	if reason := report.Reason(text); slices.Contains([]report.Reason{Underutilized, Empty, Drifted, Unhealthy}, reason) {
-		return reason
-	}
-	return ""
-}
-
 // becameTrue matches the event for a condition of a NodeClaim, whose reason is the condition's type.
 var becameTrue = regexp.MustCompile(`-> True, Reason: (\w{1,60})`)
 
@@ -60,26 +51,19 @@ func (l *life) note(e *corev1.Event) {
 			l.removed, l.reason, l.event = at, reason, e
 		}
 	}
-	switch e.Reason {
-	case "DisruptionLaunching":
-		launch()
-		l.replaces = cmp.Or(voluntary(e.Message), Deleted)
-	case karpenter.ConditionLaunched, karpenter.ConditionRegistered, karpenter.ConditionInitialized:
-		if becameTrue.MatchString(e.Message) {
-			launch()
-		}
-	case karpenter.ConditionDrifted:
+	switch s, ok := trace.Of(e); {
+	case e.Reason == karpenter.ConditionDrifted:
 		if m := becameTrue.FindStringSubmatch(e.Message); m != nil {
 			l.drift = m[1]
 		}
-	case "InsufficientCapacityError":
+	case e.Reason == "InsufficientCapacityError":
 		l.stockout = true
-	case "DisruptionTerminating":
-		remove(voluntary(e.Message))
-	case "TerminatingOnInterruption", "SpotInterrupted":
-		remove(Interrupted)
-	case karpenter.ConditionDrained, karpenter.ConditionInstanceTerminating, "TerminationGracePeriodExpiring":
-		remove("")
+	case !ok:
+	case s.Role == trace.Begins:
+		launch()
+		l.replaces = cmp.Or(s.Cause, l.replaces)
+	case s.Role == trace.Removes, s.Role == trace.Terminates:
+		remove(stated(s.Cause))
 	}
 }
 
@@ -96,7 +80,7 @@ func (l *life) exists(n *disruption.Node, at time.Time) {
 	}
 	l.removed = deleted.Time
 	if claim.IsTrue(karpenter.ConditionDisruptionReason) {
-		l.reason = cmp.Or(l.reason, voluntary(": "+claim.Condition(karpenter.ConditionDisruptionReason).Reason))
+		l.reason = cmp.Or(l.reason, trace.Voluntary(claim.Condition(karpenter.ConditionDisruptionReason).Reason))
 	}
 }
 
@@ -106,33 +90,26 @@ func (l *life) forcefulReason(pool *karpenter.NodePool) report.Reason {
 	if l.node != nil {
 		spec = l.node.NodeClaim.Spec
 	}
-	// The first event of a NodeClaim comes a little after its creation.
-	aged := spec.ExpireAfter.Set && !l.launched.IsZero() && l.removed.Sub(l.launched) >= spec.ExpireAfter.Duration-min(spec.ExpireAfter.Duration/4, 5*time.Minute)
 	switch {
-	case aged, l.launched.IsZero() && disruption.ExpiresSoon(spec):
+	case removals.Expired(spec, l.launched, l.removed):
 		return Expired
 	case l.node != nil && l.node.Node != nil && slices.ContainsFunc(l.node.Node.Status.Conditions, func(c corev1.NodeCondition) bool {
-		return c.Type == corev1.NodeReady && c.Status != corev1.ConditionTrue && l.removed.Sub(c.LastTransitionTime.Time) >= minRepairToleration
+		return c.Type == corev1.NodeReady && c.Status != corev1.ConditionTrue && l.removed.Sub(c.LastTransitionTime.Time) >= removals.RepairToleration
 	}):
 		return Unhealthy
 	}
 	return Deleted
 }
 
-// minRepairToleration is the shortest time for which a provider's node repair tolerates a node that is not ready.
-const minRepairToleration = 10 * time.Minute
-
 // readLives returns the NodeClaims of all NodePools, by name.
 func readLives(in Input) []*life {
-	// The name of a NodeClaim is that of its NodePool and a suffix, which is all that identifies the pool of one that is gone.
-	const suffix, longest = 5, 58
 	pools, lives := map[string]string{}, map[string]*life{}
 	for _, name := range slices.Sorted(maps.Keys(in.Pools)) {
-		pools[(name + "-")[:min(len(name)+1, longest)]] = name
+		pools[removals.PoolPrefix(name)] = name
 	}
 	of := func(name string) *life {
 		if lives[name] == nil {
-			lives[name] = &life{name: name, pool: pools[name[:max(0, len(name)-suffix)]]}
+			lives[name] = &life{name: name, pool: pools[removals.ClaimPrefix(name)]}
 		}
 		return lives[name]
 	}

@@ -12,8 +12,10 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/removals"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/internal/trace"
 	"github.com/noderes/kubectl-noderes/pkg/prometheus"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -22,14 +24,14 @@ import (
 
 // Reasons for the removal of a node.
 const (
-	Underutilized report.Reason = "Underutilized"
-	Empty         report.Reason = "Empty"
-	Drifted       report.Reason = "Drifted"
-	Expired       report.Reason = "Expired"
-	Interrupted   report.Reason = "Interrupted"
-	Unhealthy     report.Reason = "Unhealthy"
-	Deleted       report.Reason = "Deleted"   // forcefully, for a reason that is not recorded
-	ScaleDown     report.Reason = "ScaleDown" // by Cluster Autoscaler
+	Underutilized = trace.Underutilized
+	Empty         = trace.Empty
+	Drifted       = trace.Drifted
+	Expired       = trace.Expired
+	Interrupted   = trace.Interrupted
+	Unhealthy     = trace.Unhealthy
+	Deleted       = trace.Deleted
+	ScaleDown     = trace.ScaleDown
 )
 
 // Forceful reports whether a reason is outside of consolidation and drift, which wait for a replacement and for disruption budgets.
@@ -103,6 +105,8 @@ type Pool struct {
 	Removals []report.Evidence
 	// Evictions are sorted by time.
 	Evictions []Eviction
+	// Emptier is what emptied most of the nodes that were removed as unneeded, unless that was a pause of their load.
+	Emptier *Emptier
 	// displaced are the services that a forceful removal has left without a running pod.
 	displaced []report.Subject
 }
@@ -121,21 +125,23 @@ func (p *Pool) Window() time.Duration { return p.Until.Sub(p.From.Time) }
 // Read returns the turnover of each NodePool.
 func Read(in Input) map[string]*Pool {
 	out, lives := map[string]*Pool{}, map[string][]*life{}
-	var removals []*life
+	var removed []*life
 	for _, l := range readLives(in) {
 		if lives[l.pool] = append(lives[l.pool], l); !l.removed.IsZero() {
-			removals = append(removals, l)
+			removed = append(removed, l)
 		}
 	}
-	slices.SortStableFunc(removals, func(a, b *life) int { return a.removed.Compare(b.removed) })
+	slices.SortStableFunc(removed, func(a, b *life) int { return a.removed.Compare(b.removed) })
 	for name := range in.Pools {
 		out[name] = &Pool{Turnover: report.Turnover{NodePool: name}}
 	}
-	addEvictions(in, out, removals)
+	log := removals.Read(in.Snap, in.At)
+	addEvictions(in, log, out, removed)
 	for name, pool := range in.Pools {
 		p := out[name]
 		p.findServices(pool, lives[name])
 		p.countEvents(lives[name], in.At)
+		p.findEmptier(log, lives[name])
 		if in.History != nil {
 			p.countHistory(in.History)
 		}
@@ -216,31 +222,26 @@ func (p *Pool) judgeExpiry(pool *karpenter.NodePool, at time.Time) {
 	}
 }
 
-func addEvictions(in Input, pools map[string]*Pool, removals []*life) {
-	evictions := Evictions(in.Snap, "", in.At)
+func addEvictions(in Input, log *removals.Log, pools map[string]*Pool, removed []*life) {
+	evictions := evictionsIn(log)
 	if len(evictions) == 0 {
 		return
 	}
-	o := owners{map[[2]string]report.Subject{}, map[report.Subject][]string{}}
-	placed := map[report.Subject]bool{}
+	runsIn, placed := map[report.Subject][]string{}, map[report.Subject]bool{}
 	for _, n := range in.Nodes {
 		pool, _ := n.NodePool()
 		for _, pod := range n.Pods {
-			if w := o.add(pod, pool); disruption.IsReschedulable(pod) {
-				placed[w] = true
+			w := log.WorkloadOf(pod)
+			if placed[w] = placed[w] || disruption.IsReschedulable(pod); pool != "" && !slices.Contains(runsIn[w], pool) {
+				runsIn[w] = append(runsIn[w], pool)
 			}
-		}
-	}
-	for i := range in.Pods {
-		if pod := &in.Pods[i]; pod.Spec.NodeName == "" {
-			o.add(pod, "")
 		}
 	}
 	counts := map[*Pool]map[report.Subject]int{}
 	for _, e := range evictions {
-		w := o.of(e.Event.InvolvedObject)
-		p := pools[poolOf(e, o.pools[w], removals)]
-		if p == nil || e.Reason == ScaleDown || w.Kind == workload.DaemonSet.Kind {
+		w := e.workload
+		p := pools[poolOf(e, runsIn[w], removed)]
+		if p == nil || w.Kind == workload.DaemonSet.Kind {
 			continue
 		}
 		if counts[p] == nil {

@@ -1,0 +1,76 @@
+package history
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/noderes/kubectl-noderes/pkg/prometheus"
+)
+
+// maxNodes bounds the nodes whose history is read for the pods that ended on them.
+const maxNodes = 100
+
+// ReadNodes asks a server about nodes that are gone, and their pods. It returns files by their paths in a bundle, either all or none.
+func ReadNodes(ctx context.Context, server Server, w prometheus.Window, nodes, match []string) (map[string][]byte, error) {
+	return readController(ctx, server, prometheus.NodesIndexFile, w, prometheus.NodeQueries(w, nodes, true, match),
+		func(file func(string) ([]byte, error), since time.Duration, until time.Time) (*prometheus.Nodes, error) {
+			n, err := prometheus.ReadNodes(file, since, until)
+			if err == nil && len(n.Last) == 0 {
+				err = errNoNodes
+			}
+			return n, err
+		})
+}
+
+// noNodesError is [ErrNothing] for nodes.
+type noNodesError struct{}
+
+var errNoNodes error = noNodesError{}
+
+func (noNodesError) Error() string { return "it has no data for these nodes in that time range" }
+
+func (noNodesError) Is(target error) bool { return target == ErrNothing }
+
+// addNodes adds the history of the nodes on which a pod has ended.
+func (a Answers) addNodes(ctx context.Context, server Server, index prometheus.Index, match []string) {
+	nodes := a.leftNodes(index)
+	if len(nodes) == 0 {
+		return
+	}
+	files, err := readController(ctx, server, prometheus.NodesIndexFile, index.Window, prometheus.NodeQueries(index.Window, nodes, false, match), prometheus.ReadNodes)
+	if err != nil {
+		a.Failed[strings.TrimPrefix(prometheus.NodesIndexFile, prometheus.Folder+"/")] = err
+	}
+	for name, data := range files {
+		a.Files[strings.TrimPrefix(name, prometheus.Folder+"/")] = data
+	}
+}
+
+// leftNodes are the nodes of the pods whose series have ended, the most recent first.
+func (a Answers) leftNodes(index prometheus.Index) []string {
+	last := map[[3]string]time.Time{} // by node, pod and UID
+	for _, q := range index.Queries {
+		if q.Metric != prometheus.PodInfo {
+			continue
+		}
+		all, _ := prometheus.ParseAnswer(a.Files[q.File]) // the report names a response that cannot be parsed
+		for _, s := range all {
+			key := [3]string{s.Labels["node"], s.Labels[q.Labels.Pod], s.Labels["uid"]}
+			if n := len(s.Points); n > 0 && key[0] != "" && s.Points[n-1].At().After(last[key]) {
+				last[key] = s.Points[n-1].At()
+			}
+		}
+	}
+	left := map[string]time.Time{}
+	for key, at := range last {
+		if index.Ended(at) && at.After(left[key[0]]) {
+			left[key[0]] = at
+		}
+	}
+	nodes := slices.Sorted(maps.Keys(left))
+	slices.SortStableFunc(nodes, func(a, b string) int { return left[b].Compare(left[a]) })
+	return nodes[:min(len(nodes), maxNodes)]
+}

@@ -1,0 +1,35 @@
+package collect
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"net/url"
+	"time"
+
+	"github.com/noderes/kubectl-noderes/pkg/collect/history"
+)
+
+// withRequestPolicy repeats the requests to a server that is not reached through the API server, as those to the API server are.
+func (c *Client) withRequestPolicy(server history.Server) history.Server {
+	get := server.Get
+	server.Get = func(ctx context.Context, path string, query url.Values) ([]byte, error) {
+		return c.repeat(ctx, func() ([]byte, time.Duration, error) {
+			data, err := get(ctx, path, query)
+			if status := (*history.StatusError)(nil); errors.As(err, &status) {
+				return nil, retryAfter(&http.Response{StatusCode: status.Code, Header: http.Header{"Retry-After": {status.RetryAfter}}}), err
+			}
+			if err != nil && ctx.Err() == nil && isDropped(err) {
+				return nil, firstBackoff, err
+			}
+			return data, -1, err
+		})
+	}
+	return server
+}
+
+// isOverloaded reports whether a history server, or a proxy before it, could not take a query now.
+func isOverloaded(err error) bool {
+	var status *history.StatusError
+	return errors.As(err, &status) && (status.Code == http.StatusTooManyRequests || isUnavailable(status.Code))
+}

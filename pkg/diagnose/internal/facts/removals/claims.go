@@ -1,0 +1,234 @@
+package removals
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/noderes/kubectl-noderes/pkg/disruption"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/internal/trace"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
+)
+
+// RepairToleration is the shortest time for which a provider's node repair tolerates a node that is not ready.
+const RepairToleration = 10 * time.Minute
+
+// NotInterrupted is the detail of a forceful termination if the node's events show no interruption.
+const NotInterrupted = "NotInterrupted"
+
+// claim is a NodeClaim, which may be gone.
+type claim struct {
+	name  string
+	signs signs
+	pool  *karpenter.NodePool
+	// spec is the claim's own, or else its NodePool's, or nil.
+	spec *karpenter.NodeClaimSpec
+	// launched and removed are zero if they are not known. reason is the event that announces the removal.
+	launched, removed time.Time
+	reason            *Sign
+	node              *node
+}
+
+func (c *claim) poolName() string {
+	if c.pool == nil {
+		return ""
+	}
+	return c.pool.Name
+}
+
+// PoolPrefix is what the names of a NodePool's NodeClaims begin with, and ClaimPrefix is that part of a NodeClaim's name. Nothing else
+// identifies the pool of a NodeClaim that is gone.
+func PoolPrefix(pool string) string { return (pool + "-")[:min(len(pool)+1, 58)] }
+
+// ClaimPrefix is described at [PoolPrefix].
+func ClaimPrefix(claim string) string { return claim[:max(0, len(claim)-5)] }
+
+// Expired reports whether a NodeClaim had most likely reached its expireAfter. launched is zero if it is not known.
+func Expired(spec karpenter.NodeClaimSpec, launched, removed time.Time) bool {
+	if launched.IsZero() {
+		return disruption.ExpiresSoon(spec)
+	}
+	// The first event of a NodeClaim comes a little after its creation.
+	return spec.ExpireAfter.Set && removed.Sub(launched) >= spec.ExpireAfter.Duration-min(spec.ExpireAfter.Duration/4, 5*time.Minute)
+}
+
+func decoded[T any](l *Log, resource string, decode func([]byte) ([]T, error)) []T {
+	data, err := l.snap.CustomList(resource)
+	if err != nil {
+		return nil
+	}
+	all, _ := decode(data) // the rules of NodePools report what cannot be decoded
+	return all
+}
+
+func (l *Log) readClaims() {
+	byName := map[string]*claim{}
+	for object, all := range l.signs {
+		if c := newClaim(object, all); c != nil {
+			byName[c.name] = c
+		}
+	}
+	if len(byName) == 0 {
+		return
+	}
+	pools := map[string]*karpenter.NodePool{}
+	for _, pool := range decoded(l, "nodepools.karpenter.sh", karpenter.DecodeNodePools) {
+		pools[PoolPrefix(pool.Name)] = &pool
+	}
+	for _, name := range slices.Sorted(maps.Keys(byName)) {
+		c := byName[name]
+		if c.pool = pools[ClaimPrefix(name)]; c.pool != nil {
+			c.spec = &c.pool.Spec.Template.Spec
+		}
+		if s, ok := c.signs.last(trace.Names, always, forever); ok {
+			join(c, l.nodes[s.Node])
+		}
+		l.claims = append(l.claims, c)
+	}
+	for _, object := range decoded(l, "nodeclaims.karpenter.sh", karpenter.DecodeNodeClaims) {
+		if c := byName[object.Name]; c != nil {
+			c.spec, c.launched = &object.Spec, object.CreationTimestamp.Time
+			join(c, l.nodes[object.Status.NodeName])
+		}
+	}
+	slices.SortStableFunc(l.claims, func(a, b *claim) int { return a.removed.Compare(b.removed) })
+	l.joinByTime()
+}
+
+// newClaim is nil unless the signs show that a NodeClaim was removed.
+func newClaim(object workload.Subject, all signs) *claim {
+	if object.Kind != "NodeClaim" {
+		return nil
+	}
+	c := &claim{name: object.Name, signs: all}
+	if s, ok := all.first(trace.Begins, always, forever); ok {
+		c.launched = s.At
+	}
+	if s, ok := all.first(trace.Removes, always, forever); ok {
+		c.removed, c.reason = s.At, &s
+	} else if s, ok := all.first(trace.Terminates, always, forever); ok {
+		c.removed = s.At
+	} else {
+		return nil
+	}
+	return c
+}
+
+func join(c *claim, n *node) {
+	if n != nil {
+		c.node, n.claim = n, c
+	}
+}
+
+// joinByTime joins a node and a NodeClaim if each fits only the other. Karpenter writes its events for both at once.
+func (l *Log) joinByTime() {
+	suitors := map[*claim][]*node{}
+	candidates := map[*node]int{}
+	for _, n := range l.nodes {
+		for _, c := range l.claimsOf(n) {
+			suitors[c], candidates[n] = append(suitors[c], n), candidates[n]+1
+		}
+	}
+	for c, nodes := range suitors {
+		if len(nodes) == 1 && candidates[nodes[0]] == 1 {
+			join(c, nodes[0])
+		}
+	}
+}
+
+// claimsOf are those that can be the node's.
+func (l *Log) claimsOf(n *node) (out []*claim) {
+	if n.claim != nil {
+		return []*claim{n.claim}
+	}
+	i := slices.IndexFunc(n.signs, func(s Sign) bool { return s.Actor == trace.Karpenter })
+	if i < 0 {
+		return nil
+	}
+	begin := n.signs[i]
+	reason, announced := n.signs.first(trace.Removes, begin.At, begin.At.Add(together))
+	until := begin.At.Add(EventTTL)
+	if announced {
+		until = reason.At.Add(time.Second)
+	} else if !n.gone.IsZero() {
+		until = n.gone
+	}
+	first, _ := slices.BinarySearchFunc(l.claims, begin.At.Add(-time.Second), func(c *claim, t time.Time) int { return c.removed.Compare(t) })
+	for _, c := range l.claims[first:] {
+		if c.removed.After(until) {
+			break
+		}
+		if sameReason := announced == (c.reason != nil) && (!announced || c.reason.Cause == reason.Cause); sameReason && c.node == nil {
+			out = append(out, c)
+		}
+	}
+	return out
+}
+
+// termination is Karpenter's drain of a node for which it has announced no reason: expiration, repair, or a deletion by a client.
+func (l *Log) termination(n *node) []episode {
+	s, ok := n.signs.first(trace.Terminates, always, forever)
+	if !ok {
+		return nil
+	}
+	v := verdictOf(s, report.Proven)
+	v.cause, v.detail = trace.Deleted, NotInterrupted
+	claims := l.claimsOf(n)
+	if len(claims) > 0 && !slices.ContainsFunc(claims, func(c *claim) bool { return !c.expiredAt(s.At) }) {
+		v = claims[0].expiry(v)
+	} else if failed, ok := n.failedAt(s.At); ok && s.At.Sub(failed.At) >= RepairToleration {
+		v.cause, v.detail = trace.Unhealthy, failed.Detail
+		v = v.atMost(report.Likely).with(failed.evidence())
+	}
+	e := n.episodeFrom(s.At, v, inferred, func(Sign) bool { return false })
+	e.from = s.At.Add(-skew)
+	return []episode{e}
+}
+
+func (c *claim) expiredAt(t time.Time) bool { return c.spec != nil && Expired(*c.spec, c.launched, t) }
+
+func (c *claim) expiry(v verdict) verdict {
+	v.cause, v.detail = trace.Expired, c.spec.ExpireAfter.Text
+	because := report.Evidence{Source: "api:nodeclaims.karpenter.sh/" + c.name, Field: "spec.expireAfter", Value: v.detail}
+	if c.pool != nil && c.spec == &c.pool.Spec.Template.Spec {
+		because = report.Evidence{Source: "api:nodepools.karpenter.sh/" + c.pool.Name, Field: "spec.template.spec.expireAfter", Value: v.detail}
+	}
+	v = v.atMost(report.Likely).with(because)
+	if s, ok := c.signs.first(trace.Begins, always, forever); ok {
+		v = v.with(s.evidence())
+	}
+	return v
+}
+
+// NodeClaim is the record of a NodeClaim that is gone or is being removed. Its Node is empty if no trace links the two.
+func (l *Log) NodeClaim(name string) (Record, bool) {
+	i := slices.IndexFunc(l.claims, func(c *claim) bool { return c.name == name })
+	if i < 0 {
+		return Record{}, false
+	}
+	c := l.claims[i]
+	var r Record
+	known := false
+	if c.node != nil {
+		r, known = l.Node(c.node.name)
+	}
+	if !known {
+		r.set(c.removed, c.verdict())
+	}
+	r.Subject, r.NodeClaim, r.Pool = report.Subject{Kind: "NodeClaim", Name: name}, name, c.poolName()
+	return r, true
+}
+
+func (c *claim) verdict() verdict {
+	if c.reason != nil {
+		return verdictOf(*c.reason, report.Proven)
+	}
+	s, _ := c.signs.first(trace.Terminates, always, forever)
+	v := verdictOf(s, report.Proven)
+	if v.cause = trace.Deleted; c.expiredAt(c.removed) {
+		return c.expiry(v)
+	}
+	return v
+}

@@ -1,0 +1,210 @@
+package removals
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	batchv1 "k8s.io/api/batch/v1"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/internal/objectref"
+	"github.com/noderes/kubectl-noderes/pkg/internal/trace"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
+)
+
+// combinedDeletion finds the event that stands for many deletions of a controller, and names only the last pod.
+func (l *Log) combinedDeletion(controller workload.Subject, at time.Time) (Sign, bool) {
+	for _, s := range l.signs[controller] {
+		covers := !facts.FirstSeen(*s.Event).After(at.Add(together)) && at.Sub(facts.LastSeen(*s.Event)) <= drainTime
+		if s.Role == trace.Deletes && s.Combined() && covers {
+			s.At = at
+			return s, true
+		}
+	}
+	return Sign{}, false
+}
+
+// byController says why a controller deleted a pod.
+func (l *Log) byController(r *Record, deleted Sign) verdict {
+	v := verdictOf(deleted, report.Proven)
+	w := l.owners.Workload(r.Controller)
+	v.actor, v.cause = w.Kind, trace.DeletedByOwner
+	switch r.Controller.Kind {
+	case workload.Job.Kind:
+		v.actor = workload.Job.Kind
+		if end, ok := l.endOfJob(r.Controller, deleted.At.Add(-together)); ok && end.Cause != trace.Completed {
+			v.cause = end.Cause
+			return v.with(end.Because...)
+		}
+	case workload.StatefulSet.Kind:
+		v = l.byStatefulSet(v, r, deleted.At)
+	case workload.ReplicaSet.Kind:
+		v = l.byReplicaSet(v, w, r.Controller, deleted.At)
+	}
+	if v.cause == trace.ScaledIn {
+		v = l.byHPA(v, w, deleted.At)
+	}
+	return v
+}
+
+// byStatefulSet tells a scale-in from a rollout, after which a pod of the same name follows.
+func (l *Log) byStatefulSet(v verdict, r *Record, at time.Time) verdict {
+	name := r.Subject.Name
+	if slices.ContainsFunc(l.signs[r.Controller].between(at, at.Add(drainTime)), func(s Sign) bool { return s.Role == trace.Creates && s.Pod == name }) {
+		v.cause = trace.Rollout
+		return v.atMost(report.Likely)
+	}
+	ordinal, err := strconv.Atoi(name[strings.LastIndexByte(name, '-')+1:])
+	set := l.objects[r.Controller].StatefulSet
+	if err != nil || set == nil || set.Spec.Replicas == nil {
+		return v
+	}
+	if set.Spec.Ordinals != nil {
+		ordinal -= int(set.Spec.Ordinals.Start)
+	}
+	if ordinal >= int(*set.Spec.Replicas) {
+		v.cause, v.detail = trace.ScaledIn, strconv.Itoa(int(*set.Spec.Replicas))
+	}
+	return v
+}
+
+func revisionOf(set facts.Workload) int {
+	if set.Meta == nil {
+		return 0
+	}
+	n, _ := strconv.Atoi(set.Meta.Annotations["deployment.kubernetes.io/revision"])
+	return n
+}
+
+// byReplicaSet tells a rollout from a scale-in, in which no other ReplicaSet takes over.
+func (l *Log) byReplicaSet(v verdict, w, set workload.Subject, at time.Time) verdict {
+	if w == set {
+		if _, read := l.objects[set]; read {
+			v.cause = trace.ScaledIn
+		}
+		return v
+	}
+	var down *Sign
+	for _, s := range l.signs[w].between(at.Add(-skew), at.Add(time.Second)) {
+		if s.Role == trace.ScalesDown && s.Set == set.Name {
+			down = &s
+		}
+	}
+	if down != nil {
+		v = v.with(down.evidence())
+	}
+	if next, because, ok := l.successor(w, set, at); ok {
+		v.cause = trace.Rollout
+		if n := revisionOf(l.objects[workload.Subject{Kind: set.Kind, Namespace: set.Namespace, Name: next}]); n > 0 {
+			v.detail = strconv.Itoa(n)
+		}
+		return v.with(because)
+	}
+	if down != nil {
+		v.cause, v.detail = trace.ScaledIn, down.Size
+	}
+	return v
+}
+
+// successor is the ReplicaSet that was replacing another at a moment.
+func (l *Log) successor(w, set workload.Subject, at time.Time) (string, report.Evidence, bool) {
+	own := l.objects[set]
+	isNewer := func(name string) bool {
+		return revisionOf(l.objects[workload.Subject{Kind: set.Kind, Namespace: set.Namespace, Name: name}]) > revisionOf(own)
+	}
+	grown, hasGrown := l.signs[w].last(trace.ScalesUp, always, at)
+	if hasGrown && grown.Set != set.Name {
+		return grown.Set, grown.evidence(), true
+	}
+	for _, other := range l.sets[w] {
+		created := other.Meta.CreationTimestamp.Time
+		rolledBack := hasGrown && grown.At.After(created)
+		if own.Meta != nil && isNewer(other.Name) && !created.After(at) && !rolledBack {
+			return other.Name, report.Evidence{Source: "api:replicasets/" + other.Namespace + "/" + other.Name, Field: "revision", Value: strconv.Itoa(revisionOf(other)),
+				Means: "a newer ReplicaSet existed by then", At: other.Meta.CreationTimestamp}, true
+		}
+	}
+	// Without a surge, the old pods go first.
+	wait := time.Second
+	if d := l.objects[w].Deployment; d != nil && d.Spec.Strategy.Type == appsv1.RecreateDeploymentStrategyType && l.scaledToZero(w, set, at) {
+		wait = drainTime
+	}
+	if next, ok := l.signs[w].first(trace.ScalesUp, at.Add(time.Second), at.Add(wait)); ok && next.Set != set.Name {
+		return next.Set, next.evidence(), true
+	}
+	return "", report.Evidence{}, false
+}
+
+func (l *Log) scaledToZero(w, set workload.Subject, at time.Time) bool {
+	down, ok := l.signs[w].last(trace.ScalesDown, at.Add(-skew), at.Add(time.Second))
+	return ok && down.Set == set.Name && down.Size == "0"
+}
+
+// byHPA names the workload's HPA as the actor, if it set that size just before.
+func (l *Log) byHPA(v verdict, w workload.Subject, at time.Time) verdict {
+	name := w.Name // the usual one, if the HPAs were not read
+	hpa := facts.HPAOf(l.snap, objectref.Object{Kind: w.Kind, Namespace: w.Namespace, Name: w.Name})
+	if hpa != nil {
+		name = hpa.Name
+	} else if _, err := l.snap.HorizontalPodAutoscalers(); err == nil {
+		return v
+	}
+	s, ok := l.signs[workload.Subject{Kind: trace.HPA, Namespace: w.Namespace, Name: name}].last(trace.Rescales, at.Add(-skew), at.Add(together))
+	if !ok || v.detail != "" && s.Size != v.detail {
+		return v
+	}
+	v.actor = trace.HPA
+	if hpa == nil {
+		v = v.atMost(report.Likely)
+	}
+	return v.with(s.evidence())
+}
+
+// Job is the record of how a Job ended, from its condition or its events.
+func (l *Log) Job(namespace, name string) (Record, bool) {
+	if namespace == "" {
+		var found []string
+		for job := range l.signs {
+			if job.Kind == workload.Job.Kind && job.Name == name {
+				found = append(found, job.Namespace)
+			}
+		}
+		if len(found) != 1 {
+			return Record{}, false
+		}
+		namespace = found[0]
+	}
+	return l.endOfJob(workload.Subject{Kind: workload.Job.Kind, Namespace: namespace, Name: name}, always)
+}
+
+func (l *Log) endOfJob(job workload.Subject, from time.Time) (Record, bool) {
+	r := Record{Removal: report.Removal{Subject: subjectOf(job), Workload: subjectOf(l.owners.Workload(job))}, Controller: job}
+	object := l.objects[job].Job
+	if object != nil {
+		r.UID = object.UID
+		for _, c := range object.Status.Conditions {
+			failed := c.Type == batchv1.JobFailed || c.Type == batchv1.JobFailureTarget
+			if failed && c.Status == corev1.ConditionTrue && c.Reason != "" && !c.LastTransitionTime.Time.Before(from) {
+				r.set(c.LastTransitionTime.Time, verdict{actor: workload.Job.Kind, cause: report.Reason(c.Reason), confidence: report.Proven, because: []report.Evidence{{
+					Source: "api:jobs/" + job.Namespace + "/" + job.Name, Field: "status.conditions[" + string(c.Type) + "]", Value: c.Reason, At: c.LastTransitionTime}}})
+				if s, ok := l.signs[job].last(trace.Ends, c.LastTransitionTime.Time, forever); ok {
+					r.Because = append(r.Because, s.evidence())
+				}
+				return r, true
+			}
+		}
+	}
+	s, ok := l.signs[job].last(trace.Ends, from, forever)
+	if !ok || object != nil && s.Event.InvolvedObject.UID != object.UID {
+		return Record{}, false
+	}
+	v := verdictOf(s, report.Proven)
+	v.actor = workload.Job.Kind
+	r.set(s.At, v)
+	return r, true
+}

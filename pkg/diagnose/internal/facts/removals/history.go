@@ -1,0 +1,215 @@
+package removals
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/trace"
+	"github.com/noderes/kubectl-noderes/pkg/prometheus"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
+)
+
+// metricReasons are the known values of the label reason of karpenter_nodeclaims_disrupted_total, in lower case: Karpenter 1.0 and 1.1
+// capitalize some. In 1.1 and 1.2, repair gives the type of the node's condition.
+var metricReasons = map[string]report.Reason{
+	"underutilized": trace.Underutilized, "empty": trace.Empty, "drifted": trace.Drifted, "expired": trace.Expired, "unhealthy": trace.Unhealthy, "garbage_collected": trace.Deleted,
+	"spot_interrupted": trace.Interrupted, "scheduled_change": trace.Interrupted, "instance_stopped": trace.Interrupted, "instance_terminated": trace.Interrupted,
+	"capacity_reservation_interrupted": trace.Interrupted, "instance_status_failure": trace.Interrupted, "instance_status": trace.Interrupted, "system_status": trace.Interrupted,
+	"event_status": trace.Interrupted, "ready": trace.Unhealthy, "accelerated_hardware_ready": trace.Unhealthy, "container_runtime_ready": trace.Unhealthy, "kernel_ready": trace.Unhealthy,
+	"networking_ready": trace.Unhealthy, "storage_ready": trace.Unhealthy,
+}
+
+// CauseInMetrics is the cause for a reason in Karpenter's metrics.
+func CauseInMetrics(reason string) (report.Reason, bool) {
+	cause, known := metricReasons[strings.ToLower(reason)]
+	return cause, known
+}
+
+// statusReasons are the values of kube_pod_status_reason that name an actor.
+var statusReasons = map[string]verdict{
+	"evicted":               {actor: trace.Kubelet, cause: trace.NodePressure},
+	"shutdown":              {actor: trace.Kubelet, cause: trace.Shutdown},
+	"nodelost":              {cause: trace.NodeLost},
+	"preemptionbyscheduler": {actor: trace.Scheduler, cause: trace.Preempted},
+}
+
+// History has the removals that Prometheus shows. They are never proven, because nothing is recorded between two scrapes.
+type History struct {
+	prometheus.Window
+	log   *Log
+	nodes *prometheus.Nodes
+	// Pods are the records of the pods, the oldest first. Those that events show too are the events' records.
+	Pods []Record
+}
+
+// WithHistory joins the history of pods and that of their nodes. Either can be nil, but not both. unread says why the nodes are missing.
+func (l *Log) WithHistory(pods *prometheus.History, nodes *prometheus.Nodes, unread string) *History {
+	h := &History{log: l, nodes: nodes}
+	var stays []prometheus.Stay
+	if pods != nil {
+		h.Window, stays = pods.Window, pods.Stays()
+	} else {
+		h.Window, stays = nodes.Window, nodes.Stays
+	}
+	known := map[report.Subject][]Record{}
+	for _, r := range l.pods {
+		if !r.Running && !r.At.Time.Before(h.From) && !r.At.After(h.Until) {
+			known[r.Subject] = append(known[r.Subject], r)
+		}
+	}
+	peers := map[workload.Subject][]prometheus.Stay{}
+	for _, s := range stays {
+		w := l.owners.Workload(h.controllerOf(s))
+		peers[w] = append(peers[w], s)
+	}
+	for _, s := range stays {
+		r := Record{Removal: report.Removal{Subject: report.Subject{Kind: "Pod", Namespace: s.Pod.Namespace, Name: s.Pod.Name}, Node: s.Node}, UID: s.UID, Controller: h.controllerOf(s), FromHistory: true}
+		present := l.present[workload.Subject{Kind: "Pod", Namespace: s.Pod.Namespace, Name: s.Pod.Name}]
+		exists := present != nil && (s.UID == "" || s.UID == present.UID)
+		if i := slices.IndexFunc(known[r.Subject], func(e Record) bool { return e.UID == s.UID || e.UID == "" || s.UID == "" }); i >= 0 {
+			known[r.Subject][i].Unconfirmed = known[r.Subject][i].Unconfirmed && !h.Ended(s.Last)
+			continue
+		}
+		if exists {
+			continue
+		}
+		w := l.owners.Workload(r.Controller)
+		r.Workload, r.Unconfirmed = subjectOf(w), !h.Ended(s.Last)
+		r.set(s.Last, h.judge(s, peers[w]).with(evidence(prometheus.PodInfo, "pod="+s.Pod.Name, "last sample", s.Last)))
+		if r.Cause == trace.Unknown && r.Node != "" {
+			r.Unread = unread
+		}
+		h.Pods = append(h.Pods, r)
+	}
+	for _, records := range known {
+		h.Pods = append(h.Pods, records...)
+	}
+	Sort(h.Pods)
+	return h
+}
+
+func evidence(metric, field, value string, at time.Time) report.Evidence {
+	return report.Evidence{Source: "prometheus:" + metric, Field: field, Value: value, At: metav1.NewTime(at)}
+}
+
+func (h *History) controllerOf(s prometheus.Stay) workload.Subject {
+	if s.OwnerName != "" && s.OwnerName != "<none>" && s.OwnerKind != "Node" {
+		return workload.Subject{Kind: s.OwnerKind, Namespace: s.Pod.Namespace, Name: s.OwnerName}
+	}
+	controller, _ := h.log.owners.Controller(s.Pod.Namespace, s.Pod.Name)
+	return controller
+}
+
+// judge takes the pod's status first, then a rollout of its workload, then its node.
+func (h *History) judge(s prometheus.Stay, peers []prometheus.Stay) verdict {
+	if v, ok := statusReasons[strings.ToLower(s.Reason)]; ok {
+		v.confidence = report.Likely
+		return v.with(evidence(prometheus.PodReason, "reason", s.Reason, s.Last))
+	}
+	// A pod that a drain removes is replaced from the same ReplicaSet.
+	var newer *prometheus.Stay
+	replaced := false
+	for _, p := range peers {
+		if began := p.First.Sub(s.Last); p.First.After(s.First) && began >= -drainTime-h.Step && began <= drainTime+h.Step {
+			if p.OwnerName == s.OwnerName {
+				replaced = replaced || p.Last.After(s.Last)
+			} else {
+				newer = &p
+			}
+		}
+	}
+	if newer != nil && !replaced && s.OwnerKind == workload.ReplicaSet.Kind && h.log.owners.Workload(h.controllerOf(s)).Kind == workload.Deployment.Kind {
+		return verdict{actor: workload.Deployment.Kind, cause: trace.Rollout, confidence: report.Likely,
+			because: []report.Evidence{evidence(prometheus.PodInfo, "created_by_name", newer.OwnerName, newer.First)}}
+	}
+	if v, ok := h.nodeAt(s.Node, s.Last); ok {
+		return v
+	}
+	return verdict{cause: trace.Unknown, confidence: report.Likely}
+}
+
+// nodeAt is what was being done to a node when a series ended: its strongest taint, or else that it vanished.
+func (h *History) nodeAt(name string, end time.Time) (verdict, bool) {
+	if h.nodes == nil || name == "" {
+		return verdict{}, false
+	}
+	last, seen := h.nodes.Last[name]
+	gone := seen && h.nodes.Ended(last) && last.Sub(end) <= drainTime+h.Step && end.Sub(last) <= 2*time.Minute+h.Step
+	var v verdict
+	least, began := -1, end
+	for _, t := range h.nodes.Taints[name] {
+		sign, rank, known := trace.OfTaint(t.Key, t.Value)
+		during := t.First.Sub(end) <= h.Step && end.Sub(t.Last) <= 2*time.Minute+h.Step
+		recent := gone || sign.Role == trace.Removes || end.Sub(t.First) <= EventTTL+h.Step
+		if known && during && recent && (least < 0 || rank < least) {
+			least, began = rank, t.First
+			v = verdict{actor: sign.Actor, cause: sign.Cause, confidence: report.Likely, because: []report.Evidence{evidence(prometheus.NodeTaint, "node="+name, t.Key, t.First)}}
+		}
+	}
+	if least < 0 {
+		v = verdict{cause: trace.NodeDeleted, confidence: report.Likely}
+	}
+	if v.actor == trace.Karpenter {
+		v = h.withReason(v, began, end)
+	}
+	if gone {
+		v = v.with(evidence(prometheus.NodeInfo, "node="+name, "last sample", last))
+	}
+	return v, least >= 0 || gone
+}
+
+// withReason adds Karpenter's reason, if it counted only one during the drain. Its counter names no node.
+func (h *History) withReason(v verdict, from, until time.Time) verdict {
+	var found *prometheus.Disrupted
+	var cause report.Reason
+	for _, d := range h.nodes.Disruptions {
+		other, known := CauseInMetrics(d.Reason)
+		if !known || from.Sub(d.At) > 2*h.Step || d.At.Sub(until) > 2*h.Step {
+			continue
+		}
+		if found != nil && other != cause {
+			return v
+		}
+		found, cause = &d, other
+	}
+	if found == nil {
+		return v
+	}
+	if v.cause = cause; strings.EqualFold(found.Reason, "spot_interrupted") {
+		v.detail = Spot
+	}
+	return v.with(evidence(prometheus.ClaimsDisrupted, "reason", found.Reason, found.At))
+}
+
+// Spot is the detail of an interruption that reclaimed spot capacity.
+const Spot = "Spot"
+
+// Node is the record of a node whose series have ended.
+func (h *History) Node(name string) (Record, bool) {
+	if h == nil || h.nodes == nil {
+		return Record{}, false
+	}
+	last := h.nodes.Last[name]
+	if last.IsZero() || !h.nodes.Ended(last) {
+		return Record{}, false
+	}
+	r := Record{Removal: report.Removal{Subject: report.Subject{Kind: "Node", Name: name}, Node: name}, FromHistory: true}
+	v, _ := h.nodeAt(name, last)
+	r.set(last, v)
+	return r, true
+}
+
+// Select returns the records of the pods that match. It accepts a nil history.
+func (h *History) Select(match func(Record) bool) (out []Record) {
+	for _, r := range cmp.Or(h, &History{}).Pods {
+		if match(r) {
+			out = append(out, r)
+		}
+	}
+	return out
+}

@@ -1,0 +1,297 @@
+package removals
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/internal/trace"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
+)
+
+// life is one pod of a name. A StatefulSet gives the same name to each replacement.
+type life struct {
+	uid    types.UID
+	object *corev1.Pod // nil if it is gone
+	signs  signs
+	// born and stopped are zero if they are not known.
+	born, stopped time.Time
+}
+
+// livesOf divides the signs of a name among its pods. Those without a UID go to the pod that stopped then, or else ran then.
+func (l *Log) livesOf(name workload.Subject, all signs) []*life {
+	var lives []*life
+	byUID := map[types.UID]*life{}
+	lifeOf := func(uid types.UID) *life {
+		if byUID[uid] == nil {
+			byUID[uid] = &life{uid: uid}
+			lives = append(lives, byUID[uid])
+		}
+		return byUID[uid]
+	}
+	uidOf := func(s Sign) types.UID {
+		if s.Event.InvolvedObject.Kind != "Pod" {
+			return ""
+		}
+		return s.Event.InvolvedObject.UID
+	}
+	for _, s := range all {
+		if uidOf(s) == "" {
+			continue
+		}
+		switch p := lifeOf(uidOf(s)); s.Role {
+		case trace.Begins:
+			p.born = s.At
+		case trace.Stops:
+			if lastOfContainer := !s.At.Before(facts.LastSeen(*s.Event).Truncate(time.Second)); lastOfContainer && p.stopped.IsZero() {
+				p.stopped = s.At
+			}
+		}
+	}
+	if pod := l.present[name]; pod != nil {
+		p := lifeOf(pod.UID)
+		p.object, p.born = pod, pod.CreationTimestamp.Time
+	}
+	for _, s := range all {
+		p := byUID[uidOf(s)]
+		if uidOf(s) == "" {
+			if p = lifeAt(lives, s); p == nil {
+				p = lifeOf("")
+			}
+		}
+		if s.Role == trace.Stops && p.stopped.IsZero() && uidOf(s) == "" {
+			p.stopped = s.At
+		}
+		p.signs = append(p.signs, s)
+	}
+	return lives
+}
+
+func lifeAt(lives []*life, s Sign) (found *life) {
+	for _, p := range lives {
+		if !p.stopped.IsZero() && p.stopped.Sub(s.At).Abs() <= together {
+			return p
+		}
+		bornBefore := p.born.Before(s.At) || (s.Role == trace.Creates || s.Role == trace.Begins) && p.born.Sub(s.At) <= together
+		if bornBefore && (found == nil || p.born.After(found.born)) {
+			found = p
+		}
+	}
+	if found == nil && len(lives) > 0 && lives[0].object == nil {
+		return lives[0]
+	}
+	return found
+}
+
+func (l *Log) recordsOf(name workload.Subject, all signs) (out []Record) {
+	controller := l.controllerOf(name, all)
+	for _, p := range l.livesOf(name, all) {
+		r := Record{Removal: report.Removal{Subject: subjectOf(name), Node: l.nodeOf(p)}, UID: p.uid, Controller: controller}
+		r.Running = p.object != nil && p.object.DeletionTimestamp == nil && facts.Active(p.object)
+		if controller.Name != "" {
+			r.Workload = subjectOf(l.owners.Workload(controller))
+		}
+		if l.judge(&r, p) {
+			l.addNode(&r)
+			out = append(out, r)
+		}
+	}
+	return out
+}
+
+// controllerOf joins a pod to its controller: by its object, by the controller's event that names it, or by its name.
+func (l *Log) controllerOf(name workload.Subject, all signs) workload.Subject {
+	if pod := l.present[name]; pod != nil {
+		if by := metav1.GetControllerOfNoCopy(pod); by != nil && by.Kind != "Node" {
+			return workload.Subject{Kind: by.Kind, Namespace: name.Namespace, Name: by.Name}
+		}
+		return workload.Subject{}
+	}
+	if i := slices.IndexFunc(all, func(s Sign) bool { return s.Pod != "" }); i >= 0 {
+		return objectOf(all[i])
+	}
+	controller, _ := l.owners.Controller(name.Namespace, name.Name)
+	return controller
+}
+
+// nodeOf joins a pod to its node. A dead kubelet writes no event, but the node controller marks a node and its pods together.
+func (l *Log) nodeOf(p *life) string {
+	if p.object != nil && p.object.Spec.NodeName != "" {
+		return p.object.Spec.NodeName
+	}
+	for _, s := range slices.Backward(p.signs) {
+		if s.Node != "" && s.Role != trace.Cancels {
+			return s.Node
+		}
+	}
+	marked, ok := p.signs.last(trace.Fails, always, forever)
+	if !ok {
+		return ""
+	}
+	name := ""
+	for _, s := range l.failures.between(marked.At.Add(-together), marked.At.Add(together)) {
+		if name != "" && name != objectOf(s).Name {
+			return ""
+		}
+		name = objectOf(s).Name
+	}
+	return name
+}
+
+func (l *Log) addNode(r *Record) {
+	if n := l.nodes[r.Node]; n != nil && n.claim != nil {
+		r.NodeClaim, r.Pool = n.claim.name, n.claim.poolName()
+	}
+	if dependsOnNode := r.Cause == trace.Unknown || r.Cause == trace.Deleted || r.Cause == trace.Tainted; dependsOnNode {
+		r.Unread = l.unread[r.Node]
+	}
+}
+
+// judge sets who removed a pod, and reports whether anything shows that it was removed.
+func (l *Log) judge(r *Record, p *life) bool {
+	// What follows the end of a pod is not its cause: a pod that a shutdown has ended is deleted for a taint minutes later.
+	until := forever
+	if !p.stopped.IsZero() {
+		until = p.stopped.Add(skew)
+	}
+	deleted, byOwner := p.deletion(until)
+	if own, ok := p.ownTrace(until, deleted, byOwner); ok {
+		l.byOwnTrace(r, own)
+		return true
+	}
+	if byOwner && !r.Running {
+		r.set(deleted.At, l.byController(r, deleted))
+		return true
+	}
+	if r.Running || p.object != nil && p.object.DeletionTimestamp == nil && p.stopped.IsZero() {
+		return false
+	}
+	if p.stopped.IsZero() {
+		return l.withoutKubelet(r, p)
+	}
+	stop, _ := p.signs.first(trace.Stops, p.stopped, forever)
+	if e, ok := l.nodes[r.Node].episodeAt(p.stopped); ok {
+		r.set(p.stopped, e.ofPod(p.stopped).with(stop.evidence()))
+	} else if late, ok := p.signs.first(trace.Removes, always, forever); ok {
+		l.byOwnTrace(r, late)
+	} else if combined, ok := l.combinedDeletion(r.Controller, p.stopped); ok {
+		r.set(p.stopped, l.byController(r, combined).atMost(report.Likely).with(stop.evidence()))
+	} else if p.object != nil && p.object.DeletionTimestamp == nil {
+		return false // it has ended, and its status says why
+	} else {
+		r.set(p.stopped, verdict{cause: trace.Unknown, confidence: report.Likely, because: []report.Evidence{stop.evidence()}})
+		_, replaced := l.signs[r.Controller].first(trace.Creates, p.stopped.Add(-together), p.stopped.Add(drainTime))
+		r.Unconfirmed = !replaced
+	}
+	return true
+}
+
+// deletion is the controller's, unless it only cleared away a pod that had ended.
+func (p *life) deletion(until time.Time) (Sign, bool) {
+	deleted, ok := p.signs.first(trace.Deletes, always, until)
+	if !ok {
+		return Sign{}, false
+	}
+	_, ended := p.signs.first(trace.Recreates, deleted.At.Add(-together), deleted.At.Add(together))
+	return deleted, !ended
+}
+
+// ownTrace is the first removal, or else the last attempt that can have succeeded. A controller's deletion before it takes precedence.
+func (p *life) ownTrace(until time.Time, deleted Sign, byOwner bool) (Sign, bool) {
+	if s, ok := p.signs.first(trace.Removes, always, until); ok {
+		return s, !byOwner || s.At.Sub(deleted.At) <= together
+	}
+	s, ok := p.signs.last(trace.Attempts, always, until)
+	if !ok {
+		return Sign{}, false
+	}
+	failed := slices.ContainsFunc(p.signs.between(s.At, forever), func(o Sign) bool { return o.Role == trace.Cancels && o.Actor == s.Actor })
+	outlived := !p.stopped.IsZero() && p.stopped.Sub(s.At) > drainTime
+	overtaken := byOwner && deleted.At.Sub(s.At).Abs() > together
+	return s, !failed && !outlived && !overtaken
+}
+
+// byOwnTrace takes the actor from the pod's event, and from its node what that event leaves open.
+func (l *Log) byOwnTrace(r *Record, own Sign) {
+	v, n := verdictOf(own, report.Proven), l.nodes[r.Node]
+	e, during := n.episodeAt(own.At)
+	switch {
+	case own.Actor == trace.Scheduler:
+		v.detail = l.preemptor(own)
+	case own.Actor == trace.Descheduler && own.Event.Reason != own.Event.Action && own.Event.Action != "":
+		v.detail = own.Event.Reason // the strategy
+	case own.Actor == trace.TaintManager:
+		v = l.withTaint(v, r.Node, own.At)
+	case own.Actor == trace.Karpenter && (own.Cause == trace.Deleted || own.Cause == trace.Unknown):
+		if e, ok := n.episodeOf(trace.Karpenter, own.At); ok && e.cause != trace.Unknown {
+			v = e.verdict.with(v.because...)
+		}
+	case own.Actor == trace.TerminationHandler && during && (e.actor == own.Actor || e.cause == trace.Rebalanced):
+		v = v.with(e.because...)
+		v.cause, v.detail = e.cause, e.detail
+	}
+	r.Own = &own
+	r.set(own.At, v)
+}
+
+// preemptor names the pod that needed the room, which the message has as a UID or a name.
+func (l *Log) preemptor(s Sign) string {
+	if pod := l.byUID[types.UID(s.Detail)]; pod != nil && s.Detail != "" && s.Event.Related == nil {
+		return pod.Namespace + "/" + pod.Name
+	}
+	if by := s.Event.Related; by != nil && by.Name != "" {
+		return by.Namespace + "/" + by.Name
+	}
+	if slices.Contains([]byte(s.Detail), '/') {
+		return s.Detail
+	}
+	return ""
+}
+
+// withTaint adds which taint it was: that of a node that was not ready, or the NoExecute taints that the node had then and still has.
+func (l *Log) withTaint(v verdict, name string, at time.Time) verdict {
+	if failed, ok := l.nodes[name].failedAt(at); ok && failed.Detail == "" {
+		v.detail = NotReady
+		return v.with(failed.evidence())
+	}
+	object, _ := l.snap.NodeNamed(name)
+	if object == nil {
+		return v
+	}
+	for _, t := range object.Spec.Taints {
+		if t.Effect == corev1.TaintEffectNoExecute && (t.TimeAdded == nil || !t.TimeAdded.After(at.Add(together))) {
+			v.detail = cmp.Or(v.detail, t.Key)
+			v = v.with(report.Evidence{Source: "api:nodes/" + name, Field: "spec.taints", Value: t.Key, Means: "effect NoExecute"})
+		}
+	}
+	return v
+}
+
+// NotReady is the detail of a removal from a node that was not ready.
+const NotReady = "NotReady"
+
+// withoutKubelet judges a pod that no kubelet has stopped. It was removed if its node is gone.
+func (l *Log) withoutKubelet(r *Record, p *life) bool {
+	n := l.nodes[r.Node]
+	i := slices.IndexFunc(p.signs, func(s Sign) bool { return s.Role == trace.Begins || s.Role == trace.Fails })
+	if i < 0 || p.object != nil {
+		return false
+	}
+	seen := p.signs[i]
+	if n != nil && n.end != nil && !n.gone.IsZero() && !n.gone.Before(seen.At) {
+		r.set(slices.MaxFunc([]time.Time{n.end.at, seen.At}, time.Time.Compare), n.end.verdict.atMost(report.Likely).with(seen.evidence()))
+		return true
+	}
+	if marked, ok := p.signs.last(trace.Fails, always, forever); ok {
+		r.set(marked.At, verdict{cause: trace.NodeLost, detail: NotReady, confidence: report.Possible, because: []report.Evidence{marked.evidence()}})
+		r.Unconfirmed = true
+		return true
+	}
+	return false
+}

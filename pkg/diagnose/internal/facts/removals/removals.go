@@ -1,0 +1,309 @@
+// Package removals joins the traces of package trace into records of who removed a pod or a node, and why. A pod's own trace counts
+// first, then its owner's, then its node's. Closeness in time alone proves nothing.
+package removals
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/internal/trace"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
+)
+
+const (
+	// EventTTL is how long the API server keeps events by default.
+	EventTTL = time.Hour
+	// together is how far apart the events of two components about one action can be.
+	together = 5 * time.Second
+	// skew is what a clock or a status update of the kubelet can lag.
+	skew = 20 * time.Second
+	// drainTime is how long an eviction is retried, and a drain usually takes.
+	drainTime = 10 * time.Minute
+)
+
+// Record is one removal. Its Summary is left to the rules.
+type Record struct {
+	report.Removal
+	UID        types.UID
+	Controller workload.Subject
+	// Own is the pod's own trace, if that names the actor.
+	Own *Sign
+	// Pool is the NodePool of the node, if that is known.
+	Pool string
+	// EmptiedActor is the actor of EmptiedBy.
+	EmptiedActor string
+	// Running is set if the pod still runs in spite of its trace.
+	Running bool
+	// Unconfirmed is set if only the pod's absence from the snapshot shows that it was removed.
+	Unconfirmed bool
+	// Unread is what could not be read of the node's traces.
+	Unread string
+	// FromHistory is set if the record is from Prometheus.
+	FromHistory bool
+}
+
+// Sign is a trace with the time at which it occurred.
+type Sign struct {
+	trace.Sign
+	At time.Time
+}
+
+// verdict is an actor and a cause, with their evidence.
+type verdict struct {
+	actor      string
+	cause      report.Reason
+	detail     string
+	confidence report.Confidence
+	because    []report.Evidence
+}
+
+func verdictOf(s Sign, confidence report.Confidence) verdict {
+	return verdict{s.Actor, s.Cause, s.Detail, confidence, []report.Evidence{s.evidence()}}
+}
+
+func (s Sign) evidence() report.Evidence {
+	e := facts.EventEvidence(*s.Event, s.Event.InvolvedObject.Kind+" "+s.Event.InvolvedObject.Name)
+	e.At = metav1.NewTime(s.At)
+	return e
+}
+
+// with adds evidence without changing that of a verdict which other records share.
+func (v verdict) with(more ...report.Evidence) verdict {
+	v.because = slices.Concat(v.because, more)
+	return v
+}
+
+func (v verdict) atMost(most report.Confidence) verdict {
+	if most.Rank() > v.confidence.Rank() {
+		v.confidence = most
+	}
+	return v
+}
+
+func (r *Record) set(at time.Time, v verdict) {
+	r.At, r.Actor, r.Cause, r.Detail, r.Confidence, r.Because = metav1.NewTime(at), v.actor, v.cause, v.detail, v.confidence, v.because
+}
+
+// ByOwner reports whether the workload's own controller deleted the pod.
+func (r Record) ByOwner() bool {
+	return r.Cause == trace.Rollout || r.Cause == trace.ScaledIn || r.Cause == trace.DeletedByOwner || r.Actor == workload.Job.Kind
+}
+
+// signs are sorted by time.
+type signs []Sign
+
+// last is the latest sign with the role in a time range, which includes its ends.
+func (all signs) last(role trace.Role, from, until time.Time) (Sign, bool) {
+	for _, s := range slices.Backward(all.between(from, until)) {
+		if s.Role == role {
+			return s, true
+		}
+	}
+	return Sign{}, false
+}
+
+// first is the earliest such sign.
+func (all signs) first(role trace.Role, from, until time.Time) (Sign, bool) {
+	for _, s := range all.between(from, until) {
+		if s.Role == role {
+			return s, true
+		}
+	}
+	return Sign{}, false
+}
+
+func (all signs) between(from, until time.Time) signs {
+	index := func(t time.Time) int {
+		i, _ := slices.BinarySearchFunc(all, t, func(s Sign, t time.Time) int { return s.At.Compare(t) })
+		return i
+	}
+	begin := index(from)
+	return all[begin:max(begin, index(until.Add(time.Nanosecond)))]
+}
+
+// always and forever are the open ends of a time range.
+var always, forever = time.Time{}, time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)
+
+// Log has the removals that a snapshot shows up to a moment. It does not change after [Read].
+type Log struct {
+	snap *snapshot.Snapshot
+	at   time.Time
+	// signs are by object. Those of a controller that name a pod are also among the pod's.
+	signs  map[workload.Subject]signs
+	owners workload.Owners
+	// objects are the workloads that were read, and sets the ReplicaSets of each Deployment.
+	objects map[workload.Subject]facts.Workload
+	sets    map[workload.Subject][]facts.Workload
+	present map[workload.Subject]*corev1.Pod
+	byUID   map[types.UID]*corev1.Pod
+	// failures are the moments at which any node became not ready.
+	failures signs
+	unread   map[string]string
+
+	claims []*claim
+	nodes  map[string]*node
+
+	pods       []Record
+	byWorkload map[workload.Subject][]Record
+	byNode     map[string][]Record
+}
+
+// Read returns the log of a snapshot, which is computed once for each moment.
+func Read(s *snapshot.Snapshot, at time.Time) *Log {
+	type key struct{ at int64 }
+	return s.Derived(key{at.UnixNano()}, func() any { return read(s, at) }).(*Log)
+}
+
+func read(s *snapshot.Snapshot, at time.Time) *Log {
+	l := &Log{snap: s, at: at, signs: map[workload.Subject]signs{}, nodes: map[string]*node{}, unread: map[string]string{},
+		objects: map[workload.Subject]facts.Workload{}, sets: map[workload.Subject][]facts.Workload{}, present: map[workload.Subject]*corev1.Pod{}, byUID: map[types.UID]*corev1.Pod{},
+		byWorkload: map[workload.Subject][]Record{}, byNode: map[string][]Record{}}
+	l.readObjects()
+	l.readSigns()
+	for _, read := range s.FailedReads() {
+		if read.Node != "" && read.Path == "cluster/events.json" {
+			l.unread[read.Node] = "the events of node " + read.Node + ": " + cmp.Or(read.Detail, string(read.Reason))
+		}
+	}
+	l.readNodes()
+	for object, all := range l.signs {
+		if object.Kind == "Pod" {
+			l.pods = append(l.pods, l.recordsOf(object, all)...)
+		}
+	}
+	Sort(l.pods)
+	for _, r := range l.pods {
+		if !r.Running {
+			l.byWorkload[workload.Subject{Kind: r.Workload.Kind, Namespace: r.Workload.Namespace, Name: r.Workload.Name}] = append(l.OfWorkload(r.Workload), r)
+			l.byNode[r.Node] = append(l.byNode[r.Node], r)
+		}
+	}
+	return l
+}
+
+// Sort orders records by time.
+func Sort(all []Record) {
+	slices.SortFunc(all, func(a, b Record) int {
+		return cmp.Or(a.At.Compare(b.At.Time), cmp.Compare(a.Subject.Namespace, b.Subject.Namespace), cmp.Compare(a.Subject.Name, b.Subject.Name), cmp.Compare(a.UID, b.UID))
+	})
+}
+
+func (l *Log) readObjects() {
+	for _, kind := range append(workload.Kinds(), workload.CronJob) {
+		for w := range facts.WorkloadsOfKind(l.snap, kind) {
+			l.objects[workload.Subject{Kind: w.Kind, Namespace: w.Namespace, Name: w.Name}] = w
+			l.owners.AddObject(w.Kind, w.Meta)
+			if by := metav1.GetControllerOfNoCopy(w.Meta); by != nil && w.Kind == workload.ReplicaSet.Kind {
+				owner := workload.Subject{Kind: by.Kind, Namespace: w.Namespace, Name: by.Name}
+				l.sets[owner] = append(l.sets[owner], w)
+			}
+		}
+	}
+	pods, _ := l.snap.Pods()
+	for i := range pods {
+		pod := &pods[i]
+		l.present[workload.Subject{Kind: "Pod", Namespace: pod.Namespace, Name: pod.Name}], l.byUID[pod.UID] = pod, pod
+		l.owners.AddPod(&pod.ObjectMeta)
+	}
+}
+
+func (l *Log) readSigns() {
+	events, _ := l.snap.Events()
+	for i := range events {
+		s, ok := trace.Of(&events[i])
+		if !ok {
+			continue
+		}
+		// A repeated event records only its first and last time.
+		for _, at := range slices.CompactFunc([]time.Time{facts.FirstSeen(events[i]), facts.LastSeen(events[i])}, time.Time.Equal) {
+			if !at.Truncate(time.Second).After(l.at) {
+				l.add(Sign{s, at.Truncate(time.Second)})
+			}
+		}
+	}
+	byTime := func(a, b Sign) int {
+		return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.Event.Name, b.Event.Name), cmp.Compare(a.Event.Reason, b.Event.Reason))
+	}
+	for _, all := range l.signs {
+		slices.SortStableFunc(all, byTime)
+	}
+	slices.SortStableFunc(l.failures, byTime)
+}
+
+func (l *Log) add(s Sign) {
+	object := objectOf(s)
+	if object.Name == "" {
+		return
+	}
+	l.signs[object] = append(l.signs[object], s)
+	if _, isWorkload := workload.KindOf(object.Kind); isWorkload {
+		l.owners.Add(object)
+	}
+	if object.Kind == "Node" && s.Role == trace.Fails {
+		l.failures = append(l.failures, s)
+	}
+	ofAnotherPod := s.Combined() && s.At.Before(facts.LastSeen(*s.Event).Truncate(time.Second))
+	if s.Pod != "" && !ofAnotherPod {
+		pod := workload.Subject{Kind: "Pod", Namespace: object.Namespace, Name: s.Pod}
+		l.signs[pod] = append(l.signs[pod], s)
+	}
+}
+
+// objectOf is the object of a sign. Some actors give a node a namespace.
+func objectOf(s Sign) workload.Subject {
+	of := s.Event.InvolvedObject
+	if of.Kind == "Node" || of.Kind == "NodeClaim" {
+		of.Namespace = ""
+	}
+	return workload.Subject{Kind: of.Kind, Namespace: of.Namespace, Name: of.Name}
+}
+
+func subjectOf(w workload.Subject) report.Subject {
+	return report.Subject{Kind: w.Kind, Namespace: w.Namespace, Name: w.Name}
+}
+
+// Pods are the records of all pods, the oldest first. The caller must not change the result of this or any other method.
+func (l *Log) Pods() []Record { return l.pods }
+
+// OfWorkload are the records of a workload's pods.
+func (l *Log) OfWorkload(w report.Subject) []Record {
+	return l.byWorkload[workload.Subject{Kind: w.Kind, Namespace: w.Namespace, Name: w.Name}]
+}
+
+// OnNode are the records of the pods that ran on a node.
+func (l *Log) OnNode(name string) []Record { return l.byNode[name] }
+
+// Pod is the latest record of a pod. An empty namespace or UID matches any.
+func (l *Log) Pod(namespace, name string, uid types.UID) (Record, bool) {
+	for _, r := range slices.Backward(l.pods) {
+		sameUID := uid == "" || r.UID == "" || r.UID == uid
+		if r.Subject.Name == name && cmp.Or(namespace, r.Subject.Namespace) == r.Subject.Namespace && sameUID {
+			return r, true
+		}
+	}
+	return Record{}, false
+}
+
+// WorkloadOf is the workload of a pod that exists, as the records name it. It is the pod itself if it has no controller.
+func (l *Log) WorkloadOf(pod *corev1.Pod) report.Subject {
+	if by := metav1.GetControllerOfNoCopy(pod); by != nil && by.Kind != "Node" {
+		return subjectOf(l.owners.Workload(workload.Subject{Kind: by.Kind, Namespace: pod.Namespace, Name: by.Name}))
+	}
+	return report.Subject{Kind: "Pod", Namespace: pod.Namespace, Name: pod.Name}
+}
+
+// Object is a workload that was read, or nil.
+func (l *Log) Object(w report.Subject) *facts.Workload {
+	if o, ok := l.objects[workload.Subject{Kind: w.Kind, Namespace: w.Namespace, Name: w.Name}]; ok {
+		return &o
+	}
+	return nil
+}

@@ -1,0 +1,70 @@
+package termination
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/removals"
+	"github.com/noderes/kubectl-noderes/pkg/internal/trace"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
+)
+
+// NodeRemoved explains a node or a NodeClaim that is gone. pods are the records of all that ran on it.
+func NodeRemoved(n *facts.Node, r removals.Record, pods []removals.Record) check.Finding {
+	pods = slices.DeleteFunc(slices.Clone(pods), func(pod removals.Record) bool {
+		leftEarlier := pod.ByOwner() || pod.At.Time.Before(r.At.Add(-leftWithin))
+		return leftEarlier || pod.Controller.Kind == workload.DaemonSet.Kind
+	})
+	text := summaryOf(r)
+	f := removalFinding(report.NodeRemoved, r.Subject, r, fmt.Sprintf("%s %s no longer exists: at %s it was %s.", r.Subject.Kind, r.Subject.Name, check.UTC(r.At.Time), text))
+	f.Reason, f.Key, f.Headline, f.Remedies = r.Cause, r.Actor, check.Headline(text), nodeAdvice(r)
+	f.Figures = []report.Figure{timeFigure(n, r)}
+	if r.EmptiedBy != "" {
+		emptier := removals.Record{Removal: report.Removal{Subject: report.Subject{Kind: "Pod"}, Actor: r.EmptiedActor, Cause: r.EmptiedBy, Confidence: report.Likely}}
+		f.Figures = append(f.Figures, report.FigureCause.Row("its last pods were "+summaryOf(emptier)))
+		if r.EmptiedBy == trace.Rebalanced {
+			f.Remedies = nodeAdvice(emptier)
+		}
+	}
+	if r.Subject.Kind == "NodeClaim" && r.Node != "" {
+		f.Figures = append(f.Figures, report.Figure{Name: "node", Text: r.Node})
+	} else if r.Subject.Kind == "Node" && r.NodeClaim != "" {
+		f.Figures = append(f.Figures, report.Figure{Name: "NodeClaim", Text: r.NodeClaim})
+	}
+	f.Figures = append(f.Figures, report.Figure{Name: "pods", Text: podsText(pods)})
+	all := append(pods, r)
+	removals.Sort(all)
+	attach(&f, all[max(0, len(all)-maxRecords):], n.At.Add(-removals.EventTTL), n.At)
+	return f
+}
+
+// leftWithin is how long before the recorded removal of a node its drain can have begun.
+const leftWithin = 15 * time.Minute
+
+func timeFigure(n *facts.Node, r removals.Record) report.Figure {
+	text := n.Clocks([]time.Time{r.At.Time})
+	if r.FromHistory {
+		text = "last seen at " + text
+	}
+	return report.Figure{Name: "time", Text: text}
+}
+
+func podsText(pods []removals.Record) string {
+	const most = 4
+	var names []string
+	for _, r := range pods[:min(len(pods), most)] {
+		names = append(names, r.Subject.Namespace+"/"+r.Subject.Name)
+	}
+	switch {
+	case len(pods) == 0:
+		return "what was read names none that left with it"
+	case len(pods) > most:
+		return fmt.Sprintf("%s and %d more", strings.Join(names, ", "), len(pods)-most)
+	}
+	return check.Join(names)
+}

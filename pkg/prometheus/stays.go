@@ -1,0 +1,64 @@
+package prometheus
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"k8s.io/apimachinery/pkg/types"
+)
+
+// Stay is the time that one pod spent on one node, by its first and last sample. A sample can be a step later than what it shows.
+type Stay struct {
+	Pod                  types.NamespacedName
+	UID                  types.UID
+	Node                 string
+	OwnerKind, OwnerName string
+	First, Last          time.Time
+	// Reason is the pod's last status.reason, if it had one.
+	Reason string
+}
+
+// Stays returns those of all pods, sorted by name and time. A pod that kube-state-metrics did not report has no node, owner or First.
+func (h *History) Stays() []Stay {
+	var all []Stay
+	for _, pod := range h.Pods() {
+		if len(h.infos[pod]) == 0 {
+			all = append(all, Stay{Pod: pod, Last: h.Last(pod)})
+		}
+		for _, i := range h.infos[pod] {
+			all = append(all, Stay{Pod: pod, UID: types.UID(i.uid), Node: i.node, OwnerKind: i.ownerKind, OwnerName: i.ownerName, First: i.first.At(), Last: i.last.At()})
+		}
+	}
+	all = joinStays(all)
+	for i, s := range all {
+		for _, t := range h.tracks[PodReason][key{pod: s.Pod}] {
+			if slices.ContainsFunc(t.Points, func(p Point) bool { return p.Value == 1 && p.At().Equal(s.Last) }) {
+				all[i].Reason = t.Of
+			}
+		}
+	}
+	return all
+}
+
+// joinStays merges the series of one pod: a change of its address or node starts another, and so does each page.
+func joinStays(all []Stay) []Stay {
+	type identity struct {
+		pod types.NamespacedName
+		uid types.UID
+	}
+	joined := map[identity]Stay{}
+	for _, s := range all {
+		if known, ok := joined[identity{s.Pod, s.UID}]; ok {
+			if known.Last.After(s.Last) {
+				s, known = known, s
+			}
+			s.Node, s.First = cmp.Or(s.Node, known.Node), slices.MinFunc([]time.Time{s.First, known.First}, time.Time.Compare)
+		}
+		joined[identity{s.Pod, s.UID}] = s
+	}
+	return slices.SortedFunc(maps.Values(joined), func(a, b Stay) int {
+		return cmp.Or(cmp.Compare(a.Pod.String(), b.Pod.String()), a.Last.Compare(b.Last), cmp.Compare(a.UID, b.UID))
+	})
+}

@@ -1,0 +1,136 @@
+package workload
+
+import (
+	"strings"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+)
+
+// maxGeneratedPrefix is the length to which the API server cuts a generateName.
+const maxGeneratedPrefix = 58
+
+// Owners finds the workload of a pod that is gone, from its name and the workloads that are known. The zero value knows none.
+type Owners struct {
+	// byPrefix has the controllers by namespace and the generateName of their pods.
+	byPrefix map[[2]string]Subject
+	// parents has the Deployment or Rollout of a ReplicaSet, and the CronJob of a Job.
+	parents map[Subject]Subject
+	known   map[Subject]bool
+}
+
+// Add records a workload or a controller of pods.
+func (o *Owners) Add(w Subject) {
+	if o.known == nil {
+		o.byPrefix, o.parents, o.known = map[[2]string]Subject{}, map[Subject]Subject{}, map[Subject]bool{}
+	}
+	o.known[w] = true
+	if w.Kind != Deployment.Kind && w.Kind != CronJob.Kind && w.Kind != rolloutKind {
+		prefix := w.Name + "-"
+		o.byPrefix[[2]string{w.Namespace, prefix[:min(len(prefix), maxGeneratedPrefix)]}] = w
+	}
+}
+
+// AddObject records a workload's object with its own controller.
+func (o *Owners) AddObject(kind string, object *metav1.ObjectMeta) {
+	w := Subject{kind, object.Namespace, object.Name}
+	o.Add(w)
+	o.parents[w] = w
+	if by := metav1.GetControllerOfNoCopy(object); by != nil && (kind == ReplicaSet.Kind || kind == Job.Kind && by.Kind == CronJob.Kind) {
+		o.parents[w] = Subject{by.Kind, object.Namespace, by.Name}
+	}
+}
+
+// AddPod records the controller and the workload of a pod that exists.
+func (o *Owners) AddPod(pod *metav1.ObjectMeta) {
+	by := metav1.GetControllerOfNoCopy(pod)
+	if by == nil || by.Kind == "Node" {
+		return
+	}
+	controller, w := Subject{by.Kind, pod.Namespace, by.Name}, SubjectOf(pod)
+	o.Add(controller)
+	if w != controller {
+		o.Add(w)
+		o.parents[controller] = w
+	}
+}
+
+// Controller is the one that gives its pods such a name. A workload's name alone is no proof, because it can be the prefix of another's.
+func (o *Owners) Controller(namespace, pod string) (Subject, bool) {
+	const suffix = 5
+	parent, last := cutLast(pod)
+	if isNumber(last) {
+		if w, ok := o.byPrefix[[2]string{namespace, parent + "-"}]; ok && w.Kind != ReplicaSet.Kind && w.Kind != DaemonSet.Kind {
+			return w, true
+		}
+	}
+	if len(pod) <= suffix || !isGenerated(pod[len(pod)-suffix:]) {
+		return Subject{}, false
+	}
+	if w, ok := o.byPrefix[[2]string{namespace, pod[:len(pod)-suffix]}]; ok && w.Kind != StatefulSet.Kind {
+		return w, true
+	}
+	if len(last) != suffix {
+		return Subject{}, false
+	}
+	if job, index := cutLast(parent); isNumber(index) && o.known[Subject{Job.Kind, namespace, job}] {
+		return Subject{Job.Kind, namespace, job}, true
+	}
+	for _, kind := range []string{ReplicaSet.Kind, Job.Kind} { // one that was not read, or is gone too
+		if controller := (Subject{kind, namespace, parent}); o.Workload(controller) != controller {
+			return controller, true
+		}
+	}
+	return Subject{}, false
+}
+
+// Workload is the Deployment, Rollout or CronJob above a controller, or else the controller itself.
+func (o *Owners) Workload(controller Subject) Subject {
+	if w, ok := o.parents[controller]; ok {
+		return w
+	}
+	name, hash := cutLast(controller.Name)
+	var kinds []string
+	if _, scheduled := CronJobOf(controller.Name); scheduled && controller.Kind == Job.Kind {
+		kinds = []string{CronJob.Kind}
+	} else if controller.Kind == ReplicaSet.Kind && isHash(hash) {
+		kinds = []string{Deployment.Kind, rolloutKind}
+	}
+	for _, kind := range kinds {
+		if w := (Subject{kind, controller.Namespace, name}); o.known[w] {
+			return w
+		}
+	}
+	return controller
+}
+
+// PossibleOwners are the workloads that would give a pod this name.
+func PossibleOwners(namespace, pod string) []Ref {
+	parent, last := cutLast(pod)
+	name, hash := cutLast(parent)
+	_, scheduled := CronJobOf(parent)
+	const shortestHash = 8 // almost always
+	switch generatedName := len(last) == 5 && isGenerated(last); {
+	case parent == "":
+		return nil
+	case !generatedName && isNumber(last):
+		return []Ref{{StatefulSet, namespace, parent}}
+	case !generatedName:
+		return nil
+	case scheduled:
+		return []Ref{{Job, namespace, parent}}
+	case len(hash) >= shortestHash && isHash(hash) && name != "":
+		return []Ref{{ReplicaSet, namespace, parent}, {Deployment, namespace, name}}
+	}
+	return []Ref{{ReplicaSet, namespace, parent}, {Job, namespace, parent}, {DaemonSet, namespace, parent}}
+}
+
+func cutLast(name string) (before, last string) {
+	i := strings.LastIndexByte(name, '-')
+	return name[:max(i, 0)], name[i+1:]
+}
+
+func isNumber(s string) bool { return s != "" && strings.Trim(s, "0123456789") == "" }
+
+func isGenerated(s string) bool { return strings.Trim(s, strings.Trim(generated, "[]")) == "" }
+
+func isHash(s string) bool { return s != "" && len(s) <= 10 && isGenerated(s) }
