@@ -205,6 +205,12 @@ func (c *collector) historySubjects(want Request, chosen []selectedPod, uids map
 			if alike := workload.PeerNames(&pod.ObjectMeta); alike != "" && !slices.Contains(peers[name.Namespace], alike) {
 				peers[name.Namespace] = append(peers[name.Namespace], alike)
 			}
+			continue
+		}
+		for _, ref := range workload.PossibleOwners(name.Namespace, name.Name) { // the peers of a deleted pod show a rollout
+			if alike := workload.PodNames(ref); ref.Kind.Kind == workload.Deployment.Kind && !slices.Contains(peers[name.Namespace], alike) {
+				peers[name.Namespace] = append(peers[name.Namespace], alike)
+			}
 		}
 	}
 	var out []prometheus.Subject

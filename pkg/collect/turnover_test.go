@@ -37,7 +37,7 @@ func TestTurnoverSources(t *testing.T) {
 func TestEvictionsOfOtherPods(t *testing.T) {
 	s := workloadServer(t)
 	for _, pod := range []string{"db-7", "other-7"} {
-		s.add("events", "shop", pod+".1", map[string]any{"involvedObject": map[string]any{"kind": "Pod", "name": pod}, "reason": "Evicted", "reportingComponent": "karpenter"})
+		s.add("events", "shop", pod+".1", map[string]any{"involvedObject": map[string]any{"kind": "Pod", "namespace": "shop", "name": pod}, "reason": "Evicted", "reportingComponent": "karpenter"})
 	}
 	if events := file(t, s.collect(t, Request{Select: selection("sts/db")}), "cluster/events.json"); !strings.Contains(events, "db-7") || strings.Contains(events, "other-7") {
 		t.Error(events)

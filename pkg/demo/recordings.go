@@ -32,6 +32,11 @@ var namespaces = []Recording{
 		About:       "a Helm release with its values, on a real control plane; the kill is simulated",
 		Deployments: []Deployment{{"shop", "store-api", "OOMKilled; the fix is a key of the values"}},
 	},
+	{
+		Name:        "removals",
+		About:       "pods that the controllers of a real control plane removed; the kubelet's events are simulated",
+		Deployments: []Deployment{{"video", "media", "one pod preempted, one deleted for a taint, one drained"}},
+	},
 }
 
 var recordings = []Recording{

@@ -7,6 +7,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose"
 	"github.com/noderes/kubectl-noderes/pkg/prometheus"
+	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
@@ -28,7 +29,7 @@ func TestGonePodOfWhichLittleIsStored(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if r, err := diagnose.Pod(s, "shop", "web-1", diagnose.Options{}); err != nil || len(r.Findings) > 0 {
+	if r, err := diagnose.Pod(s, "shop", "web-1", diagnose.Options{}); err != nil || len(r.Findings) != 1 || r.Answer.State != "gone" || r.Answer.Role != report.RoleUnknown {
 		t.Errorf("%v: %+v", err, r.Findings)
 	}
 	if gone := diagnose.GonePods(s, diagnose.Options{}); len(gone) > 0 {
@@ -39,9 +40,9 @@ func TestGonePodOfWhichLittleIsStored(t *testing.T) {
 // Events outlive a pod for an hour: those of who deleted it tell why it is gone, and others do not.
 func TestGonePodByItsEvents(t *testing.T) {
 	for message, want := range map[string]string{
-		`"reason": "Preempted", "message": "Preempted by pod u2 on node n1"`:                                                  "deleted to free capacity for a higher-priority pod",
-		`"reason": "Preempted", "message": "Preempted by shop/db on node n1"`:                                                 "deleted to free capacity for a higher-priority pod",
-		`"reason": "TaintManagerEviction", "message": "Marking for deletion Pod shop/web-1"`:                                  "deleted because the node has a taint that the pod does not tolerate",
+		`"reason": "Preempted", "message": "Preempted by pod u2 on node n1"`:                                                  "preempted by shop/db",
+		`"reason": "Preempted", "message": "Preempted by shop/db on node n1"`:                                                 "preempted by shop/db",
+		`"reason": "TaintManagerEviction", "message": "Marking for deletion Pod shop/web-1"`:                                  "deleted by the taint manager for a node taint that it does not tolerate",
 		`"reason": "TaintManagerEviction", "message": "Cancelling deletion of Pod shop/web-1"`:                                "",
 		`"reason": "ScaleDown", "source": {"component": "cluster-autoscaler"}, "message": "deleting pod for node scale down"`: "evicted by Cluster Autoscaler to remove an underutilized node (ScaleDown)",
 		`"reason": "Evicted", "source": {"component": "karpenter"}, "message": "Evicted pod: Underutilized"`:                  "evicted by Karpenter to consolidate a node (Underutilized)",

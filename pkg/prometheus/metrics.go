@@ -41,9 +41,9 @@ type Metric struct {
 	peak bool
 }
 
-// PeerMetrics show the memory usage and kills of a pod's peers.
+// PeerMetrics show the memory usage, kills and removals of a pod's peers.
 func PeerMetrics() []Metric {
-	return []Metric{{Name: Restarts}, {Name: LastReason}, {Name: Anon, Highest: true}}
+	return []Metric{{Name: Restarts}, {Name: LastReason}, {Name: Anon, Highest: true}, {Name: PodInfo}}
 }
 
 // Metrics are all that a pod's history uses.

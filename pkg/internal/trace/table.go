@@ -46,6 +46,7 @@ var table = []Row{
 		Source: inKubelet + "eviction/eviction_manager.go"},
 	{Kinds: pod, Reasons: "Evicted", message: pattern(`^Evicted pod: Forceful Termination`), Role: Removes, Actor: Karpenter, Cause: Deleted, Source: inTerminator},
 	{Kinds: pod, Reasons: "Evicted", message: pattern(`^Evicted pod(?:$|: (?P<cause>\w*))`), Role: Removes, Actor: Karpenter, Cause: Unknown, Source: inTerminator},
+	{Kinds: pod, Reasons: "Evicted", Component: "karpenter", Role: Removes, Actor: Karpenter, Cause: Unknown, Source: inTerminator},
 	{Kinds: pod, Reasons: "Disrupted", Component: "karpenter", Role: Removes, Actor: Karpenter, Cause: Deleted, Source: inTerminator},
 	{Kinds: pod, Reasons: "ScaleDown", Component: "cluster-autoscaler", Role: Attempts, Actor: ClusterAutoscaler, Cause: ScaleDown, Source: inAutoscaler + "drain.go"},
 	{Kinds: pod, Reasons: "ScaleDownFailed", Component: "cluster-autoscaler", Role: Cancels, Actor: ClusterAutoscaler, Source: inAutoscaler + "drain.go"},

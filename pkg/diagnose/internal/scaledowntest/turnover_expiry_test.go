@@ -23,11 +23,11 @@ func TestExpiryWhileTheServiceIsPending(t *testing.T) {
 		*world
 		high bool
 	}{
-		"a service":            {expired(2*time.Hour, "web-1-old").pod("", "web-1-new", pending), true},
-		"a Job":                {expired(2*time.Hour, "web-1-old").pod("", "web-1-new", pending, ofJob), false},
-		"a daily expiry":       {expired(24*time.Hour, "web-1-old").pod("", "web-1-new", pending), false},
+		"a service":            {expired(2*time.Hour, "web-1-bbbbb").pod("", "web-1-new", pending), true},
+		"a Job":                {expired(2*time.Hour, "web-1-bbbbb").pod("", "web-1-new", pending, ofJob), false},
+		"a daily expiry":       {expired(24*time.Hour, "web-1-bbbbb").pod("", "web-1-new", pending), false},
 		"another workload":     {expired(2*time.Hour, "batch-old").pod("", "web-1-new", pending), false},
-		"it has left the pool": {expired(2*time.Hour, "web-1-old").node("", "other").pod("other", "web-1-new"), false},
+		"it has left the pool": {expired(2*time.Hour, "web-1-bbbbb").node("", "other").pod("other", "web-1-new"), false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			a := c.explainPool(t).Answer

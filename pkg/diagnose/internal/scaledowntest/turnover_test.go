@@ -257,7 +257,7 @@ func TestWorkloadEvicted(t *testing.T) {
 		{evicted("karpenter", "Evicted", "Evicted pod: Forceful Termination", "web-5d8f-bbbbb"), "Deleted info"},
 		{evicted("cluster-autoscaler", "ScaleDown", "deleting pod for node scale down", "web-5d8f-bbbbb", "web-5d8f-ccccc", "web-5d8f-ddddd", "web-5d8f-fffff"), "ScaleDown warning"},
 		{evicted("karpenter", "Evicted", "Evicted pod: Drifted", "web-api-5d8f-bbbbb"), ""},
-		{evicted("kubelet", "Evicted", "The node was low on resource: memory.", "web-5d8f-bbbbb"), ""},
+		{evicted("kubelet", "Evicted", "The node was low on resource: memory.", "web-5d8f-bbbbb"), "NodePressure info"},
 	} {
 		r, err := diagnose.Pod(c.world.open(t), "shop", "web-1-n0", diagnose.Options{})
 		got := ""

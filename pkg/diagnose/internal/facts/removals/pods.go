@@ -285,6 +285,10 @@ func (l *Log) withoutKubelet(r *Record, p *life) bool {
 	}
 	seen := p.signs[i]
 	if n != nil && n.end != nil && !n.gone.IsZero() && !n.gone.Before(seen.At) {
+		// An autoscaler writes an event for each pod that it evicts, so this one had left before.
+		if byAutoscaler := n.end.actor == trace.Karpenter || n.end.actor == trace.ClusterAutoscaler; byAutoscaler && r.Controller.Kind != workload.DaemonSet.Kind {
+			return false
+		}
 		r.set(slices.MaxFunc([]time.Time{n.end.at, seen.At}, time.Time.Compare), n.end.verdict.atMost(report.Likely).with(seen.evidence()))
 		return true
 	}

@@ -48,13 +48,13 @@ var podPhrases = map[report.Reason]phrase{
 	trace.Rebooted:       {"drained", "to reboot the node", ""},
 	trace.Upgraded:       {"drained", "to upgrade the node", ""},
 	trace.Shutdown:       {"stopped", "because the node shut down", ""},
-	trace.Preempted:      {"preempted", "for a higher-priority pod", "for %s"},
+	trace.Preempted:      {"preempted", "to admit a critical pod", ""},
 	trace.Tainted:        {"deleted", "for a node taint that it does not tolerate", "for the node taint %s"},
 	trace.NodePressure:   {"evicted", "for node pressure or a storage limit", "because the node was low on %s"},
 	trace.Descheduled:    {"evicted", "to move it to another node", "for its strategy %s"},
 	trace.Resized:        {"evicted", "to apply new requests", ""},
-	trace.Rollout:        {"replaced", "in a rollout", "in the rollout of revision %s"},
-	trace.ScaledIn:       {"deleted", "in a scale-in", "in a scale-in to %s"},
+	trace.Rollout:        {"replaced", "by a rollout", "by the rollout of revision %s"},
+	trace.ScaledIn:       {"deleted", "in a scale-in", "in a scale-in to replicas: %s"},
 	trace.Suspended:      {"deleted", "because the Job was suspended", ""},
 	trace.DeletedByOwner: {"deleted", "", ""},
 }
@@ -81,7 +81,12 @@ func phraseOf(r removals.Record) (p phrase, actor string) {
 	if p, actor = nodePhrases[r.Cause], actorOf(r); ofPod {
 		p = podPhrases[r.Cause]
 	}
+	if ownDoing := r.Cause == trace.Rollout || r.Cause == trace.ScaledIn && r.Actor != trace.HPA; ownDoing {
+		actor = ""
+	}
 	switch {
+	case r.Actor == trace.Scheduler:
+		return phrase{verb: "preempted", why: "by " + check.Cut(cmp.Or(r.Detail, "a higher-priority pod"), 100)}, ""
 	case r.Cause == trace.Interrupted && r.Detail == removals.Spot:
 		p.why = "after a spot interruption"
 	case r.Cause == trace.Deleted && r.Detail == removals.NotInterrupted && ofPod:

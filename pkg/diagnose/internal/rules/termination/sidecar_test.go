@@ -40,7 +40,7 @@ func TestLastSeen(t *testing.T) {
 	for _, m := range [][3]string{
 		{"BackOff", "Back-off restarting failed container app in pod web_shop(5b)", "crashed repeatedly"},
 		{"Unhealthy", "Liveness probe failed: HTTP probe failed with statuscode: 500", "liveness probe failed"},
-		{"Killing", "Stopping container app", "ran and was deleted"},
+		{"Killing", "Stopping container app", ""}, // a removal, and no problem of the pod
 		{"Started", "Started container app", ""},
 	} {
 		b := bundletest.OOMPod(t)

@@ -116,6 +116,8 @@ func remover(r removals.Record) string {
 		return ""
 	case r.Cause == trace.Rollout:
 		return "a rollout"
+	case r.Cause == trace.Preempted:
+		return "preemption"
 	case r.Cause == trace.ScaledIn && r.Actor != trace.HPA:
 		return "a scale-in"
 	}

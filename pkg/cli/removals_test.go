@@ -1,0 +1,135 @@
+package cli
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/test/past"
+	"github.com/noderes/kubectl-noderes/test/tlstest"
+)
+
+// removalsIn spells the records of a report or a list.
+func removalsIn(t *testing.T, out string) string {
+	t.Helper()
+	var one report.Report
+	var list report.List
+	if json.Unmarshal([]byte(out), &one) != nil || json.Unmarshal([]byte(out), &list) != nil {
+		t.Fatalf("no report: %s", out)
+	}
+	got := map[string]string{}
+	for _, r := range append(list.Items, one) {
+		for _, f := range r.Findings {
+			for _, removal := range f.Removals {
+				got[removal.Subject.Name] = removal.Actor + "/" + string(removal.Cause)
+			}
+		}
+	}
+	return fmt.Sprint(got)
+}
+
+// The collector reads every trace that a whole dump of the cluster has, and no events of nodes that the answer does not need.
+func TestLiveRunsFindTheSameRemovals(t *testing.T) {
+	for _, question := range questions(t, filepath.Join(recordedNodes, "12*-gone-*", "expect.json")) {
+		t.Run(filepath.Base(question.dir)+"/"+strings.Join(question.Args[1:3], "-"), func(t *testing.T) {
+			t.Parallel()
+			cluster := bundled(t, question.archive())
+			var readsAllNodes atomic.Bool
+			server := tlstest.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				if strings.HasPrefix(r.URL.Query().Get("fieldSelector"), "involvedObject.kind=Node,reason!=") {
+					readsAllNodes.Store(true)
+				}
+				cluster.ServeHTTP(w, r)
+			}))
+			args := append([]string{"-o", "json"}, question.Args...)
+			from, _ := answered(t, append(args, "--from", question.archive())...)
+			live, errOut := answered(t, append(args, "--access=api", "--kubeconfig", configOf(t, server.URL, server.Certificate()))...)
+			want := removalsIn(t, from)
+			if got := removalsIn(t, live); got != want || want == "map[]" {
+				t.Errorf("live %s, from the dump %s\n%s", got, want, errOut)
+			}
+			if strings.Contains(want, "/Rollout") && readsAllNodes.Load() {
+				t.Error("the events of nodes were read for a rollout")
+			}
+		})
+	}
+}
+
+// servePast is a Prometheus whose first response is that it is overloaded.
+func servePast(t *testing.T, series []past.Series) string {
+	t.Helper()
+	var asked atomic.Bool
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !asked.Swap(true) {
+			w.WriteHeader(http.StatusTooManyRequests)
+			return
+		}
+		_ = r.ParseForm()
+		data, err := past.Server(series).Get(r.Context(), r.URL.Path, r.Form)
+		if err != nil {
+			http.Error(w, err.Error(), http.StatusBadRequest)
+		}
+		_, _ = w.Write(data)
+	}))
+	t.Cleanup(server.Close)
+	return server.URL
+}
+
+func TestRemovalsInHistory(t *testing.T) {
+	const (
+		owned      = `"ownerReferences":[{"apiVersion":"apps/v1","kind":"%s","name":"%s","uid":"%s","controller":true}]`
+		template   = `"template":{"spec":{"containers":[{"name":"app","image":"app","resources":{"limits":{"memory":"512Mi"}}}]}}`
+		deployment = `{"metadata":{"name":"web","namespace":"moved","uid":"d"},"spec":{"replicas":1,` + template + `}}`
+	)
+	now := time.Date(2026, 7, 14, 9, 0, 0, 0, time.UTC)
+	killed := past.World{Every: time.Minute, Pods: []past.Pod{{Namespace: "moved", Name: "web-5d8f7c9b6d-fffff", UID: "f", Node: "ip-m", Began: now.Add(-20 * time.Hour), Gone: now.Add(-15 * time.Hour),
+		Containers: []past.Container{{Name: "app", MemoryLimit: 512 << 20, Lives: []past.Life{
+			{Start: now.Add(-20 * time.Hour), End: now.Add(-18 * time.Hour), Reason: "OOMKilled", ExitCode: 137, Anon: past.Held(512 << 20)},
+			{Start: now.Add(-18 * time.Hour), End: now.Add(-15 * time.Hour), Anon: past.Held(200 << 20)}}}}}}}
+	config := liveCluster(t, map[string]string{
+		"/api/v1/namespaces/moved/events":                `{"items":[]}`,
+		"/apis/apps/v1/namespaces/moved/deployments/web": deployment,
+		"/apis/apps/v1/namespaces/moved/replicasets":     `{"items":[{"metadata":{"name":"web-77c9f8d6b5","namespace":"moved","uid":"r",` + fmt.Sprintf(owned, "Deployment", "web", "d") + `}}]}`,
+		"/api/v1/namespaces/moved/pods": `{"items":[{"metadata":{"name":"web-77c9f8d6b5-ddddd","namespace":"moved","uid":"ddddd","labels":{"pod-template-hash":"77c9f8d6b5"},` +
+			fmt.Sprintf(owned, "ReplicaSet", "web-77c9f8d6b5", "r") + `},"spec":{"nodeName":"n1","containers":[{"name":"app"}]},"status":{"phase":"Running"}}]}`,
+	})
+	series := append(past.Removed(now), killed.Scrape(now.Add(-24*time.Hour), now)...)
+	ask := func(args ...string) string {
+		t.Helper()
+		bundle := filepath.Join(t.TempDir(), "b.tar.gz")
+		args = append([]string{"explain", "-o", "json"}, args...)
+		live, errOut := answered(t, append(args, "--access=api", "--kubeconfig", config, "--prometheus", servePast(t, series), "--save-bundle", bundle)...)
+		if from, _ := answered(t, append(args, asLive(bundle, config)...)...); from != live || live == "" {
+			t.Errorf("%v, live:\n%s%s\nfrom its bundle:\n%s", args, live, errOut, from)
+		}
+		return live
+	}
+	for question, want := range map[string]string{
+		"deploy/web -n moved":               "map[web-5d8f7c9b6d-bbbbb:Karpenter/Drifted web-5d8f7c9b6d-ccccc:Deployment/Rollout]",
+		"pod web-5d8f7c9b6d-bbbbb -n moved": "map[web-5d8f7c9b6d-bbbbb:Karpenter/Drifted]",
+		"pod web-5d8f7c9b6d-ccccc -n moved": "map[web-5d8f7c9b6d-ccccc:Deployment/Rollout]",
+		"node ip-n":                         "map[ip-n:Karpenter/Drifted web-5d8f7c9b6d-bbbbb:Karpenter/Drifted]",
+	} {
+		out := ask(append(strings.Fields(question), "--since=12h")...)
+		if got := removalsIn(t, out); got != want {
+			t.Errorf("%s: %s, want %s", question, got, want)
+		}
+		if strings.HasPrefix(question, "pod") && !strings.Contains(out, `"state": "gone"`) {
+			t.Errorf("%s: %s", question, out)
+		}
+	}
+	var r report.Report
+	if err := json.Unmarshal([]byte(ask("pod", "web-5d8f7c9b6d-fffff", "-n", "moved", "--since=24h")), &r); err != nil {
+		t.Fatal(err)
+	}
+	if fix := r.Answer.Fix; r.Answer.Code != report.ContainerMemoryLimitOOM || len(fix.Edits) != 1 || fix.Edits[0].Kind != "Deployment" || strings.Contains(fix.Command, "fffff") {
+		t.Errorf("the fix of a deleted pod does not edit its Deployment: %s, %+v", r.Answer.Code, fix)
+	}
+}

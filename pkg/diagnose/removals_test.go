@@ -1,0 +1,233 @@
+package diagnose
+
+import (
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+)
+
+// removalScenes have what removed the pods of each recorded scene's workload, and its node if that is gone, as "actor cause".
+var removalScenes = []struct{ id, workload, pods, node, ofNode string }{
+	{"1251", "orders", "Scheduler Preempted", "", ""},
+	{"1252", "catalog", "TaintManager Tainted", "", ""},
+	{"1254", "gateway", " NodeDeleted", "worker-54a", " NodeDeleted"},
+	{"1255", "profile", "Deployment ScaledIn", "", ""},
+	{"1257", "basket", "Deployment Rollout", "", ""},
+	{"1258", "invoice", " Unknown", "", ""},
+	{"1259", "ledger", "Scheduler Preempted", "", ""},
+	{"1262", "render", "Kubelet NodePressure", "", ""},
+	{"1263", "tracker", "Kubelet Shutdown", "ip-10-0-63-11.ec2.internal", "Kubelet Shutdown"},
+	{"1264", "web", "Karpenter Underutilized", "node-64b", "Karpenter Underutilized"},
+	{"1266", "web", "Karpenter Expired", "node-66a", "Karpenter Expired"},
+	{"1267", "pricing", "Karpenter Interrupted", "ip-10-0-67-11.ec2.internal", "Karpenter Interrupted"},
+	{"1268", "reviews", "Karpenter Unhealthy", "ip-10-0-68-11.ec2.internal", "Karpenter Unhealthy"},
+	{"1270", "coupons", "Descheduler Descheduled", "", ""},
+	{"1272", "tiles", "TerminationHandler Interrupted", "ip-10-0-72-11.ec2.internal", "TerminationHandler Interrupted"},
+	{"1273", "router", "Kured Rebooted", "", ""},
+	{"1274", "portal", "EKS Upgraded", "ip-10-0-74-11.ec2.internal", "EKS Upgraded"},
+	{"1276", "booking", "Deployment Rollout", "ip-10-0-86-12.ec2.internal", "Karpenter Interrupted"},
+	{"1277", "quotes", "Deployment Rollout", "", ""},
+}
+
+func openScene(t *testing.T, id string) *snapshot.Snapshot {
+	t.Helper()
+	paths, _ := filepath.Glob("testdata/cases/" + id + "-*/bundle.tar.gz")
+	if len(paths) != 1 {
+		t.Fatalf("scene %s: %q", id, paths)
+	}
+	return bundletest.OpenTestBundle(t, paths[0])
+}
+
+// removalsOf asks by a present pod of the workload, by each pod that this names, and by the node. The keys say which question it was.
+func removalsOf(t *testing.T, s *snapshot.Snapshot, workload, node string) map[string]string {
+	t.Helper()
+	out := map[string]string{}
+	add := func(question string, r report.Report) (names []string) {
+		for _, f := range r.Findings {
+			for _, removal := range f.Removals {
+				if question != "node" || removal.Subject.Kind == "Node" {
+					out[question+" "+removal.Subject.Name], names = removal.Actor+" "+string(removal.Cause), append(names, removal.Subject.Name)
+				}
+			}
+		}
+		return names
+	}
+	pods, _ := s.Pods()
+	i := slices.IndexFunc(pods, func(p corev1.Pod) bool { return p.Labels["app"] == workload })
+	if i < 0 {
+		t.Fatalf("no pod of %s", workload)
+	}
+	r, err := Pod(s, pods[i].Namespace, pods[i].Name, Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range add("workload", r) {
+		if r, err = Pod(s, pods[i].Namespace, name, Options{}); err != nil {
+			t.Fatal(err)
+		}
+		add("pod", r)
+	}
+	if node != "" {
+		if r, err = Node(s, node, Options{}); err != nil {
+			t.Fatal(err)
+		}
+		add("node", r)
+	}
+	return out
+}
+
+func TestRemovalsOfRecordedScenes(t *testing.T) {
+	for _, scene := range removalScenes {
+		got := removalsOf(t, openScene(t, scene.id), scene.workload, scene.node)
+		if len(got) < 2 {
+			t.Errorf("%s: %v", scene.id, got)
+		}
+		for question, verdict := range got {
+			if want := map[bool]string{false: scene.pods, true: scene.ofNode}[strings.HasPrefix(question, "node ")]; verdict != want {
+				t.Errorf("%s, %s: %q, want %q", scene.id, question, verdict, want)
+			}
+		}
+	}
+}
+
+// harmless are events about the scene's own pods and nodes that remove nothing.
+var harmless = []corev1.Event{
+	{InvolvedObject: corev1.ObjectReference{Kind: "Pod"}, Reason: "EvictionFailed", Action: "Descheduled", Message: "pod eviction from other node by sigs.k8s.io/descheduler failed"},
+	{InvolvedObject: corev1.ObjectReference{Kind: "Pod"}, Reason: "TaintManagerEviction", Message: "Cancelling deletion of Pod"},
+	{InvolvedObject: corev1.ObjectReference{Kind: "Pod"}, Reason: "Killing", Message: "Container app failed liveness probe, will be restarted"},
+	{InvolvedObject: corev1.ObjectReference{Kind: "Pod"}, Reason: "Nominated", Source: corev1.EventSource{Component: "karpenter"}, Message: "Pod should schedule on: nodeclaim/general-bbbbb"},
+	{InvolvedObject: corev1.ObjectReference{Kind: "Node"}, Reason: "DisruptionBlocked", Source: corev1.EventSource{Component: "karpenter"}, Message: "Pdb prevents pod evictions"},
+	{InvolvedObject: corev1.ObjectReference{Kind: "Node"}, Reason: "ConsolidationCandidate", Source: corev1.EventSource{Component: "karpenter"}, Message: "Consolidation candidate: delete"},
+	{InvolvedObject: corev1.ObjectReference{Kind: "Node"}, Reason: "EvictionThresholdMet", Source: corev1.EventSource{Component: "kubelet"}, Message: "Attempting to reclaim memory"},
+}
+
+// transplanted are the events of another scene, moved to the same namespace and time. Its workloads get names that start with the
+// scene's own.
+func transplanted(t *testing.T, from *snapshot.Snapshot, names *strings.Replacer, namespace string, shift time.Duration) (out []corev1.Event) {
+	t.Helper()
+	events, _ := from.Events()
+	data, _ := json.Marshal(events)
+	if err := json.Unmarshal([]byte(names.Replace(string(data))), &out); err != nil {
+		t.Fatal(err)
+	}
+	for i := range out {
+		e := &out[i]
+		if e.InvolvedObject.Kind != "Node" && e.InvolvedObject.Namespace != "" {
+			e.Namespace, e.InvolvedObject.Namespace = namespace, namespace
+		}
+		for _, at := range []*time.Time{&e.FirstTimestamp.Time, &e.LastTimestamp.Time, &e.EventTime.Time} {
+			if !at.IsZero() {
+				*at = at.Add(shift)
+			}
+		}
+	}
+	return out
+}
+
+func firstRemoval(t *testing.T, s *snapshot.Snapshot) time.Time {
+	t.Helper()
+	all := s.EventsFor("Killing", "Evicted", "RemovingNode")
+	return slices.MinFunc(all, func(a, b *corev1.Event) int { return a.LastTimestamp.Compare(b.LastTimestamp.Time) }).LastTimestamp.Time
+}
+
+func TestUnrelatedEventsAddNoActor(t *testing.T) {
+	const rounds = 8
+	random := rand.New(rand.NewPCG(75, 1))
+	scenes := make([]*snapshot.Snapshot, len(removalScenes))
+	for i, scene := range removalScenes {
+		scenes[i] = openScene(t, scene.id)
+	}
+	for i, scene := range removalScenes {
+		s := scenes[i]
+		own, _ := s.Events()
+		pods, _ := s.Pods()
+		namespace := pods[slices.IndexFunc(pods, func(p corev1.Pod) bool { return p.Labels["app"] == scene.workload })].Namespace
+		want := removalsOf(t, s, scene.workload, scene.node)
+		for round := range rounds {
+			events := slices.Clone(own)
+			for n := range 1 + random.IntN(3) {
+				j := random.IntN(len(scenes))
+				other := fmt.Sprintf("other%d", n)
+				renames := []string{"worker-", other + "-w", "ip-10", other + "-ip", "node-6", other + "-n", "general-", other + "-"}
+				into := "elsewhere" // where even the same names are those of other objects
+				if random.IntN(4) > 0 {
+					into, renames = namespace, append(renames, removalScenes[j].workload, scene.workload+"-"+other)
+				}
+				shift := firstRemoval(t, s).Sub(firstRemoval(t, scenes[j])) - time.Duration(random.IntN(3)*random.IntN(20))*time.Second
+				events = append(events, transplanted(t, scenes[j], strings.NewReplacer(renames...), into, shift)...)
+			}
+			for range 6 {
+				e, target := harmless[random.IntN(len(harmless))], own[random.IntN(len(own))]
+				if e.InvolvedObject.Kind == target.InvolvedObject.Kind {
+					e.InvolvedObject, e.Namespace, e.LastTimestamp = target.InvolvedObject, target.Namespace, metav1.NewTime(firstRemoval(t, s).Add(-time.Duration(random.IntN(30))*time.Second))
+					events = append(events, e)
+				}
+			}
+			random.Shuffle(len(events), func(a, b int) { events[a], events[b] = events[b], events[a] })
+			for n := range events {
+				events[n].Name = fmt.Sprint("event-", n)
+			}
+			data, _ := json.Marshal(corev1.EventList{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "EventList"}, Items: events})
+			mixed, err := s.WithFile("cluster/events.json", data)
+			if err != nil {
+				t.Fatal(err)
+			}
+			got := removalsOf(t, mixed, scene.workload, scene.node)
+			for question, verdict := range got {
+				// Another NodeClaim that ends at the same time makes it unknown which of the two had expired.
+				if lessSpecific := want[question] == "Karpenter Expired" && verdict == "Karpenter Deleted"; verdict != want[question] && !lessSpecific {
+					t.Errorf("%s, round %d, %s: %q, want %q", scene.id, round, question, verdict, want[question])
+				}
+			}
+			if len(got) != len(want) {
+				t.Errorf("%s, round %d: %v, want %v", scene.id, round, got, want)
+			}
+		}
+	}
+}
+
+// The fix for a removed pod never names that pod in a command, and an ordinary removal is no warning.
+func TestRemovalFixesEditWhatExists(t *testing.T) {
+	s := openScene(t, "1264")
+	r, err := Pod(s, "default", "web-696bbfc7bf-29gmc", Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	f := r.Findings[r.LeadIndex()]
+	if f.Code != report.WorkloadEvicted || f.Severity != report.Info || len(f.Course.Spans) != 3 {
+		t.Fatalf("%+v", f)
+	}
+	gone, err := Pod(s, "default", "web-696bbfc7bf-6rff4", Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, remedies := range [][]report.Remedy{f.Remedies, gone.Findings[0].Remedies} {
+		edits := remedies[len(remedies)-1].Edits
+		if len(edits) != 1 || edits[0].Kind != "Deployment" || edits[0].Name != "web" || !remedies[len(remedies)-1].Alternative {
+			t.Errorf("%+v", remedies)
+		}
+	}
+}
+
+func TestGoneNodeClaim(t *testing.T) {
+	s := openScene(t, "1267")
+	r, ok := GoneNodeClaim(s, "general-n8299", Options{})
+	if !ok || r.Answer.Reason != "Interrupted" || !slices.ContainsFunc(r.Findings[0].Removals, func(r report.Removal) bool { return r.Subject.Name == "pricing-5bf95dcd66-qwsng" }) {
+		t.Errorf("%t, %+v", ok, r.Findings)
+	}
+	if _, ok := GoneNodeClaim(s, "general-other", Options{}); ok {
+		t.Error("an answer without a trace")
+	}
+}
