@@ -295,7 +295,7 @@ bench-scale: integration-build
 	cd test/integration && $(GO) run ./scale -nodes $(NODES) -runs $(SCALE_RUNS)
 
 ##@ Recordings
-.PHONY: generate record-demo record-helm
+.PHONY: generate record-demo record-helm record-removals
 
 ## generate: cut the embedded recordings from those in RECORDINGS
 generate:
@@ -312,6 +312,14 @@ record-helm:
 		tar -xzf "$$dir/helm.tar.gz" -C "$$dir/bundle" && \
 		jq -c 'del(.context)' "$$dir/bundle/bundle.json" >"$$dir/manifest" && mv "$$dir/manifest" "$$dir/bundle/bundle.json" && \
 		$(GO) run ./pkg/demo/internal/trim -whole -o pkg/demo/helm.packed "$$dir/bundle"
+
+## record-removals: record demo/removals
+record-removals:
+	dir=$$(mktemp -d) && trap 'rm -r "$$dir"' EXIT && mkdir "$$dir/bundle" && \
+		(cd test/integration && $(GO) test -count=1 -run TestRemovals . -removals-recording "$$dir/removals.tar.gz") && \
+		tar -xzf "$$dir/removals.tar.gz" -C "$$dir/bundle" && \
+		jq -c 'del(.context)' "$$dir/bundle/bundle.json" >"$$dir/manifest" && mv "$$dir/manifest" "$$dir/bundle/bundle.json" && \
+		$(GO) run ./pkg/demo/internal/trim -whole -o pkg/demo/removals.packed "$$dir/bundle"
 
 ##@ Releases
 .PHONY: dist krew krew-test publish

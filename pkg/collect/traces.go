@@ -179,6 +179,7 @@ func (c *collector) endedJob(ctx context.Context, ref workload.Ref) {
 	job := workload.Subject{Kind: ref.Kind.Kind, Namespace: ref.Namespace, Name: ref.Name}
 	var owners workload.Owners
 	owners.Add(job)
+	c.touch("pods") // an empty list records that it has none
 	c.keepTraces(c.tracesIn(ctx, ref.Namespace), func(t traced) bool {
 		controller, _ := owners.Controller(ref.Namespace, t.PodName())
 		return t.object() == job || controller == job

@@ -164,6 +164,9 @@ func withRemoval(problems []check.Finding, gone check.Finding) []check.Finding {
 		problems[i].Removals = gone.Removals
 		return problems
 	}
+	if len(problems) > 0 && gone.Code.Role() == report.RoleUnknown {
+		return problems // which say that the pod is gone
+	}
 	return append(problems, gone)
 }
 

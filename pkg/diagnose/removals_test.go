@@ -2,6 +2,7 @@ package diagnose
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"path/filepath"
@@ -136,6 +137,23 @@ func transplanted(t *testing.T, from *snapshot.Snapshot, names *strings.Replacer
 	return out
 }
 
+func withEvents(t *testing.T, s *snapshot.Snapshot, events []corev1.Event) *snapshot.Snapshot {
+	t.Helper()
+	b := snapshot.NewBuilder()
+	data, _ := json.Marshal(corev1.EventList{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "EventList"}, Items: events})
+	err := b.Add("cluster/events.json", data)
+	for _, resource := range []string{"pods", "nodes", "deployments", "replicasets", "statefulsets", "nodepools.karpenter.sh", "nodeclaims.karpenter.sh"} {
+		if data, absent := s.File("cluster/" + resource + ".json"); absent == nil {
+			err = errors.Join(err, b.Add("cluster/"+resource+".json", data))
+		}
+	}
+	mixed, failed := b.Build(s.Manifest())
+	if err = errors.Join(err, failed); err != nil {
+		t.Fatal(err)
+	}
+	return mixed
+}
+
 func firstRemoval(t *testing.T, s *snapshot.Snapshot) time.Time {
 	t.Helper()
 	all := s.EventsFor("Killing", "Evicted", "RemovingNode")
@@ -179,12 +197,7 @@ func TestUnrelatedEventsAddNoActor(t *testing.T) {
 			for n := range events {
 				events[n].Name = fmt.Sprint("event-", n)
 			}
-			data, _ := json.Marshal(corev1.EventList{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "EventList"}, Items: events})
-			mixed, err := s.WithFile("cluster/events.json", data)
-			if err != nil {
-				t.Fatal(err)
-			}
-			got := removalsOf(t, mixed, scene.workload, scene.node)
+			got := removalsOf(t, withEvents(t, s, events), scene.workload, scene.node)
 			for question, verdict := range got {
 				// Another NodeClaim that ends at the same time makes it unknown which of the two had expired.
 				if lessSpecific := want[question] == "Karpenter Expired" && verdict == "Karpenter Deleted"; verdict != want[question] && !lessSpecific {

@@ -151,6 +151,7 @@ func (s removalScene) play() map[string]map[string]string {
 	// The garbage collector takes a minute, so this comes first.
 	s.addNodes("other", "worker-lost")
 	gateway := s.deploy(1, removalTemplate("gateway", "100m", inOther))
+	s.awaitEvent(metav1.NamespaceDefault, "worker-lost", "RegisteredNode") // or the node controller misses its deletion too
 	s.must(nil, nodes.Delete(ctx, "worker-lost", metav1.DeleteOptions{}))
 	s.addNodes("other", "worker-other")
 
@@ -166,6 +167,7 @@ func (s removalScene) play() map[string]map[string]string {
 	s.kubeletEvent(ctx, "worker-c", corev1.ObjectReference{Kind: "Node", Name: "worker-c", UID: "worker-c"}, "NodeNotSchedulable", "Node worker-c status is now: NodeNotSchedulable")
 	s.must(nil, s.admin.CoreV1().Pods(removalsNamespace).EvictV1(ctx, &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Name: media[2].Name}}))
 	s.running("media", 3, media...)
+	s.awaitEvent(metav1.NamespaceDefault, "worker-c", "RegisteredNode")
 	s.must(nil, nodes.Delete(ctx, "worker-c", metav1.DeleteOptions{}))
 
 	basket := s.deploy(1, removalTemplate("basket", "100m", inOther))
@@ -186,6 +188,7 @@ func (s removalScene) play() map[string]map[string]string {
 	s.running("gateway", 1, gateway...)
 	s.awaitEvent(removalsNamespace, "report", "DeadlineExceeded")
 	s.awaitEvent(metav1.NamespaceDefault, "worker-c", "RemovingNode")
+	s.awaitEvent(metav1.NamespaceDefault, "worker-lost", "RemovingNode")
 	return map[string]map[string]string{
 		"deploy/media":   {media[0].Name: "worker-a Scheduler Preempted", media[1].Name: "worker-b TaintManager Tainted", media[2].Name: "worker-c  Drained"},
 		"deploy/gateway": {gateway[0].Name: "worker-lost  NodeDeleted"},

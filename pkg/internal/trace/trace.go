@@ -188,9 +188,10 @@ func Voluntary(text string) report.Reason {
 	return ""
 }
 
-// Combined reports whether the event stands for several with different messages. Its message is that of the last one.
+// Combined reports whether a controller's event stands for those of several pods, of which its message names the last. Only a
+// StatefulSet repeats a pod's name.
 func (s Sign) Combined() bool {
-	return strings.HasPrefix(s.Event.Message, "(combined from similar events)")
+	return s.Pod != "" && s.Event.Count > 1 && s.Event.InvolvedObject.Kind != "StatefulSet"
 }
 
 // PodName is the pod that a sign is about, or "".

@@ -20,19 +20,24 @@ var start = time.Date(2026, 12, 22, 11, 0, 0, 0, time.UTC)
 
 const objects = `{"kind":"List","apiVersion":"v1","items":[%s]}`
 
-// logOf reads events of the form "SECOND KIND/NAME[/UID] COMPONENT[@HOST] REASON MESSAGE", beside the workloads web and db.
+// logOf reads events of the form "SECOND[-LAST] KIND/NAME[/UID] COMPONENT[@HOST] REASON MESSAGE", beside the workloads web and db.
 func logOf(t *testing.T, lines ...string) *removals.Log {
 	t.Helper()
 	var list corev1.EventList
 	for i, line := range lines {
 		words := strings.SplitN(line, " ", 5)
-		after, err := time.ParseDuration(words[0] + "s")
-		if err != nil {
-			t.Fatal(err)
+		var times []metav1.Time
+		for second := range strings.SplitSeq(words[0], "-") {
+			after, err := time.ParseDuration(second + "s")
+			if err != nil {
+				t.Fatal(err)
+			}
+			times = append(times, metav1.NewTime(start.Add(after)))
 		}
 		object := append(strings.Split(words[1], "/"), "")
 		component, host, _ := strings.Cut(words[2], "@")
-		list.Items = append(list.Items, corev1.Event{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: fmt.Sprint("e", i)}, LastTimestamp: metav1.NewTime(start.Add(after)),
+		list.Items = append(list.Items, corev1.Event{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: fmt.Sprint("e", i)},
+			FirstTimestamp: times[0], LastTimestamp: times[len(times)-1], Count: int32(len(times)),
 			InvolvedObject: corev1.ObjectReference{Kind: object[0], Namespace: "shop", Name: object[1], UID: types.UID(object[2])},
 			Source:         corev1.EventSource{Component: component, Host: host}, Reason: words[3], Message: words[4]})
 	}
@@ -84,7 +89,7 @@ func TestPods(t *testing.T) {
 		"a rollout without a surge":  {[]string{stopped, deleted, down, "101 Deployment/web - ScalingReplicaSet Scaled up replica set web-77c9 to 1"}, []string{"web n1 Deployment Rollout proven"}},
 		"Recreate": {[]string{"100 ReplicaSet/once-5d8f - SuccessfulDelete Deleted pod: once-5d8f-bbbbb", "100 Deployment/once - ScalingReplicaSet Scaled down replica set once-5d8f to 0 from 1",
 			"135 Deployment/once - ScalingReplicaSet Scaled up replica set once-77c9 to 1"}, []string{"once Deployment Rollout proven"}},
-		"combined events": {[]string{stopped, "99 Deployment/web - ScalingReplicaSet Scaled up replica set web-77c9 to 9", "101 ReplicaSet/web-5d8f - SuccessfulDelete (combined from similar events): Deleted pod: web-5d8f-ccccc"},
+		"combined events": {[]string{stopped, "99 Deployment/web - ScalingReplicaSet Scaled up replica set web-77c9 to 9", "99-130 ReplicaSet/web-5d8f - SuccessfulDelete (combined from similar events): Deleted pod: web-5d8f-ccccc"},
 			[]string{"web n1 Deployment Rollout likely", "web Deployment Rollout proven"}},
 		"a rollout on a cordoned node": {[]string{stopped, deleted, "99 Deployment/web - ScalingReplicaSet Scaled up replica set web-77c9 to 1", "90" + cordon}, []string{"web n1 Deployment Rollout proven"}},
 
