@@ -319,6 +319,7 @@ record-removals:
 		(cd test/integration && $(GO) test -count=1 -run TestRemovals . -removals-recording "$$dir/removals.tar.gz") && \
 		tar -xzf "$$dir/removals.tar.gz" -C "$$dir/bundle" && \
 		jq -c 'del(.context)' "$$dir/bundle/bundle.json" >"$$dir/manifest" && mv "$$dir/manifest" "$$dir/bundle/bundle.json" && \
+		jq -c 'map(select(has("request") | not))' "$$dir/bundle/gaps.json" >"$$dir/gaps" && mv "$$dir/gaps" "$$dir/bundle/gaps.json" && \
 		$(GO) run ./pkg/demo/internal/trim -whole -o pkg/demo/removals.packed "$$dir/bundle"
 
 ##@ Releases

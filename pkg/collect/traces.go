@@ -10,6 +10,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/trace"
@@ -136,7 +137,10 @@ func (c *collector) removedPods(ctx context.Context, all []traced, pods map[stri
 	want := nodeWish{names: map[string]bool{}}
 	for _, t := range all {
 		switch {
-		case !pods[t.PodName()] || explained[t.pod()]:
+		case !pods[t.PodName()]:
+		case t.Actor == trace.Scheduler && t.Event.Related == nil && t.Node != "" && t.Detail != "":
+			c.work.Go(func() { c.preemptor(ctx, t.Node, types.UID(t.Detail)) })
+		case explained[t.pod()]:
 		case t.Node != "":
 			want.names[t.Node] = true
 		case t.Role == trace.Fails:
@@ -144,6 +148,24 @@ func (c *collector) removedPods(ctx context.Context, all []traced, pods map[stri
 		}
 	}
 	c.nodeTraces(ctx, want)
+}
+
+// preemptor reads the pod that an event names only by its UID. It only adds a name, so a failure leaves no gap.
+func (c *collector) preemptor(ctx context.Context, node string, uid types.UID) {
+	if !c.first("preemptor " + string(uid)) {
+		return
+	}
+	_ = c.client.each(ctx, "/api/v1/pods", url.Values{"fieldSelector": {fields.OneTermEqualSelector("spec.nodeName", node).String()}}, wholeObjects, func(l listed) error {
+		var pod metav1.PartialObjectMetadata
+		if l.decode(&pod) != nil || pod.UID != uid {
+			return nil
+		}
+		object, key, err := redact(l.data, "pods", ofNode)
+		if err == nil {
+			c.putAll("pods", map[string]item{key: {object, ofNode}})
+		}
+		return err
+	})
 }
 
 // isOrdinal reports whether a pod has the name of a StatefulSet's, which several pods have in turn.

@@ -252,7 +252,9 @@ func TestRemovals(t *testing.T) {
 	}
 	var drained string
 	for workload, pods := range want {
-		expect(pods, user, workload, "-n", removalsNamespace)
+		if out := expect(pods, user, workload, "-n", removalsNamespace); workload == "deploy/media" && !bytes.Contains(out, []byte(`"detail": "video/indexer-`)) {
+			t.Errorf("the preemptor is not named:\n%s", out)
+		}
 		for pod, removal := range pods {
 			if strings.HasSuffix(removal, "Drained") {
 				drained = pod
@@ -268,7 +270,7 @@ func TestRemovals(t *testing.T) {
 
 	// Without the events of nodes, the drain is not known, and the answer says what is missing.
 	want["deploy/media"][drained] = "worker-c  Unknown"
-	if out := expect(want["deploy/media"], reader, "deploy/media", "-n", removalsNamespace); !bytes.Contains(out, []byte("the events of node worker-c: needs list events in namespace default")) {
+	if out := expect(want["deploy/media"], reader, "deploy/media", "-n", removalsNamespace); !bytes.Contains(out, []byte("the events of nodes: needs list events in namespace default")) {
 		t.Errorf("nothing is missing:\n%s", out)
 	}
 	if _, errs, err := live.noderes(t, user, "explain", "node", "worker-never"); err == nil || !bytes.Contains(errs, []byte("not found")) || !bytes.Contains(errs, []byte("--since")) {

@@ -270,7 +270,7 @@ func (c *churn) checkOtherCommands(ctx context.Context, t *testing.T) {
 	if plan := c.reports(ctx, t, "plan", "plan")[0].Plan; len(plan.Turnover) != len(churned) {
 		t.Errorf("plan: %+v", plan.Turnover)
 	}
-	for pool, want := range map[string]noderes.Reason{"swing": "Underutilized", "drift": "Drifted", "expiry": "Deleted"} {
+	for pool, want := range map[string]noderes.Reason{"swing": "Underutilized", "drift": "Drifted", "expiry": "Expired"} {
 		if !slices.ContainsFunc(c.reports(ctx, t, pool+"-web", "explain", "deploy/"+pool+"-web", "--access=api"), func(r noderes.Report) bool {
 			return slices.ContainsFunc(r.Findings, func(f noderes.Finding) bool { return f.Code == noderes.WorkloadEvicted && f.Reason == want })
 		}) {

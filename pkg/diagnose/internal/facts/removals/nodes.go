@@ -315,7 +315,9 @@ func (l *Log) Node(name string) (Record, bool) {
 	if n == nil || n.end == nil {
 		return Record{}, false
 	}
-	r := Record{Removal: report.Removal{Subject: report.Subject{Kind: "Node", Name: name}, Node: name}, Unconfirmed: n.gone.IsZero()}
+	r := Record{Removal: report.Removal{Subject: report.Subject{Kind: "Node", Name: name}, Node: name}}
+	_, registeredAgain := n.signs.last(trace.Recovers, n.gone.Add(time.Second), forever)
+	r.Unconfirmed = n.gone.IsZero() || registeredAgain
 	r.set(n.end.at, n.end.verdict)
 	if s, ok := n.signs.last(trace.Vanishes, always, forever); ok && n.end.strength != consequence {
 		r.Because = n.end.with(s.evidence()).because

@@ -170,7 +170,7 @@ func read(s *snapshot.Snapshot, at time.Time) *Log {
 	l.readSigns()
 	for _, read := range s.FailedReads() {
 		if read.Node != "" && read.Path == "cluster/events.json" {
-			l.unread[read.Node] = "the events of node " + read.Node + ": " + cmp.Or(read.Detail, string(read.Reason))
+			l.unread[read.Node] = "the events of nodes: " + cmp.Or(read.Detail, string(read.Reason))
 		}
 	}
 	l.readNodes()

@@ -75,8 +75,10 @@ func removedPods(c *facts.Pod, all []removals.Record, from, until time.Time, whe
 	if len(all) == 0 {
 		return nil
 	}
-	// What the workload's own controller does is the answer only if nothing else happened.
-	disruptions := slices.DeleteFunc(slices.Clone(all), removals.Record.ByOwner)
+	// What the workload's own controller does is no disruption. History cannot tell its scale-in from any other deletion.
+	disruptions := slices.DeleteFunc(slices.Clone(all), func(r removals.Record) bool {
+		return r.ByOwner() || r.FromHistory && r.Actor == "" && r.Cause == trace.Unknown
+	})
 	groups := byCause(disruptions)
 	if len(groups) == 0 {
 		groups = byCause(all)
