@@ -126,7 +126,7 @@ func (o Options) removals(n *facts.Node) *removals.History {
 
 // describeRemovals makes the workload the subject of an answer about its earlier pods.
 func describeRemovals(d *check.Draft) {
-	if len(d.Removals) > 0 && d.Removals[0].Workload.Name != "" {
+	if d.OfWorkload {
 		d.About, d.Status = check.SubjectText(d.Removals[0].Workload), ""
 	}
 }

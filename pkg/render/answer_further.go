@@ -63,7 +63,7 @@ func alsoAffected(a report.Answer, r report.Report, others []report.Metadata, s 
 	if len(r.Findings) > 0 {
 		notes = otherContainers(r.Findings[r.LeadIndex()].Alike, s)
 	}
-	if len(others) > 0 && !a.Code.Has(report.OfWorkload) {
+	if ofWorkload := len(r.Findings) > 0 && r.Findings[r.LeadIndex()].OfWorkload; len(others) > 0 && !ofWorkload {
 		names, on := podNames(others)
 		notes = append(notes, Also(a)+names+on)
 	}

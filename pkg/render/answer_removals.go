@@ -21,7 +21,7 @@ func removalsBeside(r report.Report) int {
 
 // isOfWorkload reports whether a finding is the same for all pods of a workload.
 func isOfWorkload(f report.Finding) bool {
-	return len(f.Removals) > 0 && f.Code.Has(report.OfWorkload)
+	return len(f.Removals) > 0 && f.OfWorkload
 }
 
 // removals lists those of a finding that does not lead, unless the screen has them already.

@@ -50,7 +50,6 @@ const (
 	PodDisrupted              Code = "pod-disrupted"
 	WorkloadEvicted           Code = "workload-evicted"
 	JobEnded                  Code = "job-ended"
-	NodeRemoved               Code = "node-removed"
 	ProgramLackedMemory       Code = "program-lacked-memory"
 	ProgramEnded              Code = "program-ended"
 	CrashedBySignal           Code = "crashed-by-signal"
@@ -227,6 +226,7 @@ const (
 	DevicesUnhealthy        Code = "devices-unhealthy"
 	NodeUpdateFailed        Code = "node-update-failed"
 	NodeCordoned            Code = "node-cordoned"
+	NodeRemoved             Code = "node-removed"
 	NodeHealthy             Code = "node-healthy"
 )
 

@@ -75,9 +75,6 @@ const (
 	Forced
 	// InPoolSummary findings add nothing to the summary of a pool, so its screen does not list them.
 	InPoolSummary
-
-	// OfWorkload findings are the same for every pod of a workload, so a screen shows them once.
-	OfWorkload
 )
 
 // Has reports whether the code has any of the traits.

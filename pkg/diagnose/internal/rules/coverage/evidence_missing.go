@@ -19,7 +19,7 @@ import (
 // and neither CPU time nor memory was checked.
 func evidenceMissing(c *facts.Pod, findings []check.Finding) []check.Finding {
 	answers := func(f check.Finding) bool {
-		problem := f.Severity != report.Info || f.Code.Role() == report.RoleCause && !f.Code.Has(report.OfWorkload)
+		problem := f.Severity != report.Info || f.Code.Role() == report.RoleCause && !f.OfWorkload
 		return f.Code == report.EvidenceMissing || f.Code.Has(report.AllClear) || problem && f.Code.Group() != report.GroupPlacement && !f.Code.Has(report.Minor)
 	}
 	if slices.ContainsFunc(findings, answers) {

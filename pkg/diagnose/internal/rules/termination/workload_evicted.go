@@ -50,7 +50,7 @@ func WithHistory(c *facts.Pod, findings []check.Finding, h *removals.History) []
 	if len(found) == 0 {
 		return findings
 	}
-	return append(slices.DeleteFunc(findings, func(f check.Finding) bool { return f.Code == report.WorkloadEvicted }), found...)
+	return append(slices.DeleteFunc(findings, func(f check.Finding) bool { return f.OfWorkload }), found...)
 }
 
 func hasEarlierPods(c *facts.Pod) bool {
@@ -95,6 +95,7 @@ func removedPods(c *facts.Pod, all []removals.Record, from, until time.Time, whe
 	if i := slices.IndexFunc(all, func(r removals.Record) bool { return r.Unread != "" }); i >= 0 {
 		f.Figures = append(f.Figures[max(0, len(f.Figures)+1-report.MaxFigures):], missingFigure(all[i])...)
 	}
+	f.OfWorkload = true
 	attach(&f, all, from, until)
 	if !slices.ContainsFunc(all, isEviction) {
 		f.State = "removed"
