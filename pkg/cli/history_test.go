@@ -28,9 +28,7 @@ func TestPastRefused(t *testing.T) {
 		args string
 		want string
 	}{
-		{"explain node/n1 --since=12h", "only to pods, workloads and NodePools"},
-		{"explain node n1 --since=12h", "only to pods, workloads and NodePools"},
-		{"top nodes --since=12h", "only to pods, workloads and NodePools"},
+		{"top nodes --since=12h", "only to pods, workloads, NodePools and nodes that are gone"},
 		{"explain pod web-0 --since=12h --until=2999-01-01T00:00:00Z", "in the future"},
 	} {
 		if _, said := run(t, ExitError, strings.Fields(c.args)...); !strings.Contains(said, c.want) {

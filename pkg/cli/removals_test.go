@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -15,6 +17,43 @@ import (
 	"github.com/noderes/kubectl-noderes/test/past"
 	"github.com/noderes/kubectl-noderes/test/tlstest"
 )
+
+const removalScenes = "../diagnose/testdata/removals/*/expect.json"
+
+// Each scene lists what its screens must have, as alternatives, and what they must not.
+func TestScreensOfRemovals(t *testing.T) {
+	for _, question := range questions(t, removalScenes) {
+		var expect struct {
+			Runs []struct {
+				asked
+				Screen    []json.RawMessage
+				NotScreen []string
+			}
+		}
+		data, err := os.ReadFile(filepath.Join(question.dir, "expect.json"))
+		if err != nil || json.Unmarshal(data, &expect) != nil {
+			t.Fatalf("%s: %v", question.dir, err)
+		}
+		out, _ := run(t, ExitReport, append(slices.Clone(question.Args), "--from", question.archive())...)
+		if lines := strings.Count(out, "\n"); lines > 24 {
+			t.Errorf("%v has %d lines:\n%s", question.Args, lines, out)
+		}
+		shows := func(text string) bool { return strings.Contains(strings.Join(strings.Fields(out), " "), text) }
+		for _, want := range expect.Runs {
+			if !slices.Equal(want.Args, question.Args) || want.Bundle != question.Bundle {
+				continue
+			}
+			lacks := slices.ContainsFunc(want.Screen, func(raw json.RawMessage) bool {
+				alternatives := []string{strings.Trim(string(raw), `"`)}
+				_ = json.Unmarshal(raw, &alternatives) // a single text is not a list
+				return !slices.ContainsFunc(alternatives, shows)
+			})
+			if lacks || slices.ContainsFunc(want.NotScreen, shows) {
+				t.Errorf("%s, %v:\n%s", question.dir, question.Args, out)
+			}
+		}
+	}
+}
 
 // removalsIn spells the records of a report or a list.
 func removalsIn(t *testing.T, out string) string {
@@ -37,7 +76,7 @@ func removalsIn(t *testing.T, out string) string {
 
 // The collector reads every trace that a whole dump of the cluster has, and no events of nodes that the answer does not need.
 func TestLiveRunsFindTheSameRemovals(t *testing.T) {
-	for _, question := range questions(t, filepath.Join(recordedNodes, "12*-gone-*", "expect.json")) {
+	for _, question := range questions(t, removalScenes) {
 		t.Run(filepath.Base(question.dir)+"/"+strings.Join(question.Args[1:3], "-"), func(t *testing.T) {
 			t.Parallel()
 			cluster := bundled(t, question.archive())

@@ -44,7 +44,7 @@ var removalScenes = []struct{ id, workload, pods, node, ofNode string }{
 
 func openScene(t *testing.T, id string) *snapshot.Snapshot {
 	t.Helper()
-	paths, _ := filepath.Glob("testdata/cases/" + id + "-*/bundle.tar.gz")
+	paths, _ := filepath.Glob("testdata/removals/" + id + "-*/bundle.tar.gz")
 	if len(paths) != 1 {
 		t.Fatalf("scene %s: %q", id, paths)
 	}
@@ -211,26 +211,17 @@ func TestUnrelatedEventsAddNoActor(t *testing.T) {
 	}
 }
 
-// The fix for a removed pod never names that pod in a command, and an ordinary removal is no warning.
-func TestRemovalFixesEditWhatExists(t *testing.T) {
-	s := openScene(t, "1264")
-	r, err := Pod(s, "default", "web-696bbfc7bf-29gmc", Options{})
+func TestOrdinaryRemovalsAreInfo(t *testing.T) {
+	r, err := Pod(openScene(t, "1264"), "default", "web-696bbfc7bf-29gmc", Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	f := r.Findings[r.LeadIndex()]
-	if f.Code != report.WorkloadEvicted || f.Severity != report.Info || len(f.Course.Spans) != 3 {
-		t.Fatalf("%+v", f)
+	if f := r.Findings[r.LeadIndex()]; f.Code != report.WorkloadEvicted || f.Severity != report.Info || len(f.Course.Spans) != 3 {
+		t.Errorf("%+v", f)
 	}
-	gone, err := Pod(s, "default", "web-696bbfc7bf-6rff4", Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, remedies := range [][]report.Remedy{f.Remedies, gone.Findings[0].Remedies} {
-		edits := remedies[len(remedies)-1].Edits
-		if len(edits) != 1 || edits[0].Kind != "Deployment" || edits[0].Name != "web" || !remedies[len(remedies)-1].Alternative {
-			t.Errorf("%+v", remedies)
-		}
+	// A rollout does not hide that nothing was measured.
+	if r, err = Pod(openScene(t, "1257"), "shop-57", "basket-6f5d559f4d-frmb6", Options{}); err != nil || r.Answer.Role != report.RoleUnknown || !has(r.Findings, report.WorkloadEvicted) {
+		t.Errorf("%v, %+v", err, r.Answer)
 	}
 }
 

@@ -43,7 +43,7 @@ var preventions = map[report.Reason][]string{
 	trace.Suspended:            {"Set spec.suspend to false to resume the Job, unless a queue such as Kueue manages that field."},
 }
 
-// prevention is the fix for the cause of a pod's removal. It edits the workload, because the pod is gone.
+// prevention is the fix for the cause of a pod's removal. It is for the workload, because the pod is gone.
 func prevention(log *removals.Log, r removals.Record) []check.Remedy {
 	var out []check.Remedy
 	for i, text := range preventions[r.Cause] {
@@ -53,11 +53,11 @@ func prevention(log *removals.Log, r removals.Record) []check.Remedy {
 	case pastDeadline(r):
 		return []check.Remedy{{Summary: "Raise the NodePool's terminationGracePeriod, or make the pod finish sooner. At that deadline, no PodDisruptionBudget or annotation keeps a pod."}}
 	case voluntary && r.Cause != trace.Unknown:
-		return []check.Remedy{{Summary: keepAvailable}, pin(log, r, "karpenter.sh/do-not-disrupt", "true", "consolidation and drift")}
+		return []check.Remedy{{Summary: keepAvailable}, pin(r, "karpenter.sh/do-not-disrupt", "true", "consolidation and drift")}
 	case voluntary:
 		return []check.Remedy{{Summary: keepAvailable}}
 	case r.Cause == trace.ScaleDown:
-		return []check.Remedy{{Summary: keepAvailable}, pin(log, r, "cluster-autoscaler.kubernetes.io/safe-to-evict", "false", "scale-down")}
+		return []check.Remedy{{Summary: keepAvailable}, pin(r, "cluster-autoscaler.kubernetes.io/safe-to-evict", "false", "scale-down")}
 	case r.Actor == trace.HPA:
 		return []check.Remedy{check.NoChange("No change is needed: the load fell."), check.Instead("To keep more pods, raise the HPA's minReplicas or its scale-down stabilization window.")}
 	case r.Cause == trace.Rollout:
@@ -81,13 +81,12 @@ func pastDeadline(r removals.Record) bool {
 }
 
 // pin is the annotation that keeps an autoscaler from evicting a workload's pods.
-func pin(log *removals.Log, r removals.Record, key, value, blocks string) check.Remedy {
-	remedy := check.Instead(fmt.Sprintf("To prevent the eviction, annotate the pod template with %s: %q. That blocks %s of its nodes.", key, value, blocks))
-	if w := log.Object(r.Workload); w != nil && w.ReplacesAllPods() && w.Template.Annotations[key] != value {
-		remedy.Steps = change.MergePatch(w.Object, change.Field(value, "spec", "template", "metadata", "annotations", key))
-		remedy.Warn(report.CautionRestart, "This restarts the pods of "+w.Title()+".")
+func pin(r removals.Record, key, value, blocks string) check.Remedy {
+	where := "the pod template"
+	if r.Workload.Name != "" {
+		where += " of " + r.Workload.Kind + " " + r.Workload.Name
 	}
-	return remedy
+	return check.Instead(fmt.Sprintf("To prevent the eviction, annotate %s with %s: %q. That blocks %s of its nodes.", where, key, value, blocks))
 }
 
 func auditLog(r removals.Record) check.Remedy {
