@@ -2,6 +2,7 @@ package fix
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -41,6 +42,8 @@ type admission struct {
 	// denial explains either kind of denial, and denied is the request that showed it.
 	denial *facts.Denial
 	denied dryrun.Target
+	// replicas is set if a quota admits one new pod, but not that many.
+	replicas int
 	// failure is the error of a dry run of the pod that failed. unknown is why the outcome is not known, as a sentence.
 	failure *facts.Denial
 	unknown string
@@ -177,6 +180,9 @@ func (v verdict) ask(only ...dryrun.Target) admission {
 			control := r
 			control.Edits = nil
 			a.judgePod(v, result, a.find(v.intent.pod, control))
+			if a.judgeReplicas(v, r.Object); len(only) == 0 {
+				a.probeQuotas(v, r)
+			}
 		} else if result != nil && a.outcome != outcomeDeniedForSize {
 			a.judgeCommand(v, result)
 		}
@@ -332,6 +338,10 @@ func quoted(d *facts.Denial) string {
 
 // violation is the denial as the bound of a fix.
 func (a admission) violation(name corev1.ResourceName) *policy.Violation {
+	if a.replicas > 0 {
+		detail := fmt.Sprintf("has no room for %d pods of that size: it allows %s, and %s is used", a.replicas, a.denial.Limited, a.denial.Used)
+		return &policy.Violation{Reason: DeniedByAdmission, Resource: name, By: a.denial.By, Detail: detail}
+	}
 	what := "the new pod"
 	if a.denied == dryrun.Command {
 		what = "the change of " + a.object.Kind + " " + a.object.Name

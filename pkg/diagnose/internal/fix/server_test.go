@@ -34,11 +34,11 @@ func capsAt(most int64) admitter {
 	}
 }
 
-// unlistedQuota counts the pod that runs, and is not among the namespace's ResourceQuotas.
-func unlistedQuota(hard int64) admitter {
+// unlistedQuota counts the pods that run, and is not among the namespace's ResourceQuotas.
+func unlistedQuota(hard, replicas int64) admitter {
 	return func(limit int64, _ int) (dryrun.Verdict, string) {
-		if 256+limit > hard {
-			return dryrun.Denied, fmt.Sprintf(`pods "web" is forbidden: exceeded quota: team, requested: limits.memory=%dMi, used: limits.memory=256Mi, limited: limits.memory=%dMi`, limit, hard)
+		if 256*replicas+limit > hard {
+			return dryrun.Denied, fmt.Sprintf(`pods "web" is forbidden: exceeded quota: team, requested: limits.memory=%dMi, used: limits.memory=%dMi, limited: limits.memory=%dMi`, limit, 256*replicas, hard)
 		}
 		return dryrun.Admitted, ""
 	}
@@ -114,7 +114,7 @@ func TestCommandIsForAPodThatStarts(t *testing.T) {
 			for by, c := range map[string]struct {
 				admit admitter
 				most  int64
-			}{"policy": {capsAt(bound), bound}, "quota": {unlistedQuota(bound), room}} {
+			}{"policy": {capsAt(bound), bound}, "quota": {unlistedQuota(bound, 1), room}} {
 				shown, rounds := s.checkedBy(t, c.admit)
 				switch worthwhile := c.most >= 282; {
 				case (shown.Command != "") != worthwhile:
@@ -127,6 +127,21 @@ func TestCommandIsForAPodThatStarts(t *testing.T) {
 				case shown.Check.OldPodAdmitted != (name != "surge"):
 					t.Errorf("%s, %s of %dMi: %+v", name, by, bound, shown.Check)
 				}
+			}
+		}
+	}
+}
+
+func TestUnlistedQuotaHoldsAllReplicas(t *testing.T) {
+	for replicas := int64(2); replicas <= 5; replicas++ {
+		s := scene{metadata: ofStatefulSet, ready: true, lists: map[string]string{"resourcequotas": "-", "statefulsets": web("", fmt.Sprintf("replicas: %d,", replicas), burstable, "")}}
+		for room := int64(256); room <= 620; room += 52 {
+			shown, rounds := s.checkedBy(t, unlistedQuota(room*replicas, replicas))
+			switch {
+			case (shown.Command != "") != (room >= 282):
+				t.Errorf("%d pods of %dMi: command %q", replicas, room, shown.Command)
+			case shown.Command != "" && limitOf(shown.Edits[0].Patch) > room, room >= 512 && rounds != 1:
+				t.Errorf("%d pods of %dMi: %s after %d rounds", replicas, room, shown.Command, rounds)
 			}
 		}
 	}

@@ -100,6 +100,18 @@ func Charged(quotas []corev1.ResourceQuota, r Replacement) []corev1.ResourceQuot
 // Exceeded are the figures with which a quota denied one more pod, each as "limits.memory=1Gi,pods=1".
 type Exceeded struct{ Requested, Used, Limited string }
 
+// For returns the figures as if another pod had been denied.
+func (e Exceeded) For(pod *corev1.Pod) Exceeded {
+	var requested []string
+	charged := usage(pod)
+	for _, key := range sorted(parseFigures(e.Limited)) {
+		each := charged[key]
+		requested = append(requested, string(key)+"="+each.String())
+	}
+	e.Requested = strings.Join(requested, ",")
+	return e
+}
+
 // Fits reports whether the figures show room for a replacement. raised are the hard limits that the fix sets first, or nil.
 func (e Exceeded) Fits(r Replacement, raised corev1.ResourceList) bool {
 	requested, used, limited := parseFigures(e.Requested), parseFigures(e.Used), parseFigures(e.Limited)

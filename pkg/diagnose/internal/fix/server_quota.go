@@ -1,0 +1,48 @@
+package fix
+
+import (
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/internal/dryrun"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// A dry run creates one pod, but a rollout replaces all. This file checks the others against a quota that is known only from denials.
+
+// probeQuotas asks for a pod as large as all new ones together, if the quotas were not read. A denial then has their figures.
+func (a *admission) probeQuotas(v verdict, r dryrun.Request) {
+	replicas, want := int64(v.replacement.Created), v.plan.applies
+	denied := a.outcome == outcomeDeniedForSize || a.outcome == outcomeDeniedAtAnySize
+	if denied || replicas < 2 || len(want.Own.Requests)+len(want.Own.Limits) == 0 || slices.Contains(v.passed, report.CheckResourceQuotas) || !v.oldPodsGoFirst() {
+		return
+	}
+	all := corev1.ResourceList{}
+	for name, q := range facts.Merged(want.Own.Requests, want.Own.Limits) {
+		q = q.DeepCopy()
+		q.Mul(replicas)
+		all[name] = q
+	}
+	r.Edits = change.SetResources(r.Object, change.Resources{Container: want.Container, Init: want.Init, Own: corev1.ResourceRequirements{Requests: all, Limits: all}}).Edits()
+	a.find(v.intent.pod, r)
+}
+
+// judgeReplicas denies an admitted pod if the figures from any dry run of its workload show no room for all replicas.
+func (a *admission) judgeReplicas(v verdict, workload change.Object) {
+	if a.outcome != outcomeAdmitted || v.replacement.Created < 2 {
+		return
+	}
+	listed := policiesOf(v.intent.pod)
+	for _, result := range dryRunsOf(v.intent.pod) {
+		if result.Object != workload || result.Target != dryrun.NewPod || result.Verdict != dryrun.Denied {
+			continue
+		}
+		if d := facts.DenialOf(result.Message); d.ByQuota && listed.hardOf(d.Quota) == nil && !exceeded(d).For(v.result).Fits(v.replacement, nil) {
+			a.outcome, a.denial, a.denied, a.replicas = outcomeDeniedForSize, &d, dryrun.NewPod, v.replacement.Created
+			return
+		}
+	}
+}
