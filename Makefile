@@ -198,6 +198,11 @@ conformance-karpenter: build conformance-karpenter-build
 conformance-karpenter-build:
 	cd test/karpenter && GOTOOLCHAIN=go1.27.5 $(GO) build -o ../../bin/conformance-karpenter .
 
+## conformance-nodeclass: compare the drift that plan -f reports with the hashes of Karpenter and its providers
+.PHONY: conformance-nodeclass
+conformance-nodeclass: build
+	cd test/nodeclass && GOTOOLCHAIN=go1.27.5 $(GO) test -count=1 -v . -plugin $(abspath $(BIN)) -seed $(SEED)
+
 ## conformance-plan: compare plans with what Karpenter's code then saves
 conformance-plan: build conformance-karpenter-build
 	bin/conformance-karpenter -plans $(BIN) -n $(CLUSTERS)0 -seed $(SEED)

@@ -109,10 +109,12 @@ func external(k *types.Kustomization) string {
 		return "a plugin"
 	}
 	paths := slices.Concat(k.Resources, k.Components, k.Crds, k.Configurations, []string{k.OpenAPI["path"]})
-	for _, patch := range slices.Concat(k.Patches, k.PatchesJson6902) { //nolint:staticcheck // kustomize still loads them
+	//lint:ignore SA1019 kustomize still loads them
+	for _, patch := range slices.Concat(k.Patches, k.PatchesJson6902) { //nolint:staticcheck // as above
 		paths = append(paths, patch.Path)
 	}
-	for _, patch := range k.PatchesStrategicMerge { //nolint:staticcheck // kustomize still loads them
+	//lint:ignore SA1019 kustomize still loads them
+	for _, patch := range k.PatchesStrategicMerge { //nolint:staticcheck // as above
 		if inline := strings.Contains(strings.TrimSpace(string(patch)), "\n") && !remote.MatchString(strings.Fields(string(patch))[0]); !inline {
 			paths = append(paths, string(patch))
 		}

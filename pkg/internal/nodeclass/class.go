@@ -62,22 +62,22 @@ func (p *Provider) Decode(data []byte) (*Class, error) {
 	return c, nil
 }
 
-// Find returns the class of a name in a list, or nil.
-func (p *Provider) Find(list []byte, name string) (*Class, error) {
+// DecodeList reads the classes of a list, by name.
+func (p *Provider) DecodeList(list []byte) (map[string]*Class, error) {
 	var all struct{ Items []json.RawMessage }
 	if err := json.Unmarshal(list, &all); err != nil {
 		return nil, fmt.Errorf("%s: %w", p.Resource, err)
 	}
+	classes := map[string]*Class{}
 	for _, item := range all.Items {
-		var named struct{ Metadata struct{ Name string } }
-		if json.Unmarshal(item, &named) == nil && named.Metadata.Name == name {
-			return p.Decode(item)
+		class, err := p.Decode(item)
+		if err != nil {
+			return nil, err
 		}
+		classes[class.Name] = class
 	}
-	return nil, nil
+	return classes, nil
 }
-
-func (c *Class) String() string { return c.Provider.Kind + " " + c.Name }
 
 // Whole is false for a patch, and for a class that an older version collected, which has only its alias.
 func (c *Class) Whole() bool { return c.Provider.Required == "" || c.spec[c.Provider.Required] != nil }

@@ -3,9 +3,11 @@ package plan
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
@@ -33,6 +35,16 @@ func compareClasses(s *snapshot.Snapshot, w *world, old map[string]*karpenter.No
 			used[classOf(w.Cluster.Pools[name])] = true
 		}
 	}
+	stored := map[*nodeclass.Provider]func() (map[string]*nodeclass.Class, error){}
+	for _, provider := range nodeclass.Providers {
+		stored[provider] = sync.OnceValues(func() (map[string]*nodeclass.Class, error) {
+			list, err := s.CustomList(provider.Resource)
+			if err != nil {
+				return nil, errors.New("the cluster's class was not read (list " + provider.Resource + ")")
+			}
+			return provider.DecodeList(list)
+		})
+	}
 	differences := map[karpenter.NodeClassRef]nodeclass.Difference{}
 	for _, class := range classes {
 		ref := karpenter.NodeClassRef{Kind: class.Kind, Name: class.Name}
@@ -40,7 +52,7 @@ func compareClasses(s *snapshot.Snapshot, w *world, old map[string]*karpenter.No
 			continue
 		}
 		var why string
-		if differences[ref], why = compareClass(s, class); why != "" {
+		if differences[ref], why = compareClass(stored[nodeclass.Of(class.Kind)], class); why != "" {
 			applied.Unchecked = append(applied.Unchecked, report.PlanUnchecked{Object: class.String(), Why: why + ", and a change can replace every node that uses it"})
 		}
 	}
@@ -48,16 +60,13 @@ func compareClasses(s *snapshot.Snapshot, w *world, old map[string]*karpenter.No
 }
 
 // compareClass says why the difference is not complete, if so.
-func compareClass(s *snapshot.Snapshot, class Object) (d nodeclass.Difference, why string) {
+func compareClass(stored func() (map[string]*nodeclass.Class, error), class Object) (d nodeclass.Difference, why string) {
 	provider := nodeclass.Of(class.Kind)
 	if provider == nil {
 		return d, "the drift rules of its provider are not known"
 	}
-	list, err := s.CustomList(provider.Resource)
-	if err != nil {
-		return d, "the cluster's class was not read (list " + provider.Resource + ")"
-	}
-	old, errOld := provider.Find(list, class.Name)
+	classes, errOld := stored()
+	old := classes[class.Name]
 	next, errNext := provider.Decode(class.JSON)
 	switch err := cmp.Or(errOld, errNext); {
 	case err != nil:
