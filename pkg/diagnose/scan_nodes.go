@@ -8,6 +8,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/scan"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -142,6 +143,7 @@ func (c *scanner) pools() (names []string) {
 	if c.options.Removal == nil {
 		c.options.Removal = ReadRemoval(c.s, c.options)
 	}
+	scaledown.SharePodMetrics(c.options.Removal.Cluster, c.metrics)
 	names = c.options.Removal.NodePools()
 	names = append(names, c.options.Removal.NodeGroups()...)
 	for _, name := range names {

@@ -64,7 +64,7 @@ func (s *search) tryFiles(out *report.Plan) (*outcome, error) {
 	for _, o := range slices.Concat(s.Files.NodeClasses, s.Files.Others) {
 		applying(o.String(), true)
 	}
-	s.usage = readUsage(s.facts.Snap, s.Options)
+	s.usage = readUsage(s.facts, s.Options)
 	s.hpas, s.hpasErr = facts.ReadHPAs(s.facts.Snap)
 	workloads, harms := s.scaledBy(s.Files)
 	var cautions report.Cautions

@@ -141,7 +141,7 @@ func subjectOf(pod *corev1.Pod) report.Subject {
 func (w *world) samples() map[string]*corev1.Pod {
 	out, hosts := map[string]*corev1.Pod{}, w.autoscaled()
 	for pod := range w.Pods {
-		owner := ownerOf(pod)
+		owner := scaledown.WorkloadName(pod)
 		if known := out[owner]; known == nil || (hosts[known.Spec.NodeName] == nil && hosts[pod.Spec.NodeName] != nil) {
 			out[owner] = pod
 		}

@@ -117,7 +117,7 @@ func (w *world) describeDrift(pool *karpenter.NodePool, d drifting, total int) r
 		}
 		for _, pod := range n.Pods {
 			if disruption.IsReschedulable(pod) {
-				moves[ownerOf(pod)] = true
+				moves[scaledown.WorkloadName(pod)] = true
 			}
 		}
 	}
@@ -138,7 +138,7 @@ func (w *world) driftBlockers(n *disruption.Node) (names []string) {
 			names = append(names, "do-not-disrupt on node "+n.Name())
 		case b.Check == disruption.CheckPodDoNotDisrupt:
 			i := slices.IndexFunc(n.Pods, func(pod *corev1.Pod) bool { return pod.Namespace == b.Pod.Namespace && pod.Name == b.Pod.Name })
-			names = append(names, "do-not-disrupt on "+ownerOf(n.Pods[i]))
+			names = append(names, "do-not-disrupt on "+scaledown.WorkloadName(n.Pods[i]))
 		default:
 			for _, pdb := range b.PDBs {
 				names = append(names, "PDB "+pdb.String())

@@ -10,6 +10,7 @@ import (
 	"k8s.io/klog/v2"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
@@ -68,7 +69,7 @@ func (s *search) untoleratedTaints(pool *karpenter.NodePool, after *outcome) (ou
 		}
 		if len(pods) > 0 {
 			out = append(out, fmt.Sprintf("The new taint %s would keep %s of NodePool %s off its new nodes, such as those of %s.",
-				taint.ToString(), check.Plural(len(pods), "pod"), pool.Name, ownerOf(pods[0])))
+				taint.ToString(), check.Plural(len(pods), "pod"), pool.Name, scaledown.WorkloadName(pods[0])))
 		}
 	}
 	return out
@@ -85,7 +86,7 @@ func (s *search) notScheduled(after *outcome) (out []string) {
 		if d.Why == placement.DoubtVolume {
 			why = "a PersistentVolumeClaim is unbound, local or was not read"
 		}
-		text := fmt.Sprintf("The forecast leaves out the new pods of %s, which may stay Pending or need more nodes: %s.", ownerOf(d.Pod), why)
+		text := fmt.Sprintf("The forecast leaves out the new pods of %s, which may stay Pending or need more nodes: %s.", scaledown.WorkloadName(d.Pod), why)
 		if !before[d.Pod] && !slices.Contains(out, text) {
 			out = append(out, text)
 		}

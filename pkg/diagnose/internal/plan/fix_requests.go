@@ -89,7 +89,7 @@ func (z *sizing) left(w *world) bool { return !slices.Contains(w.Rolled, z.objec
 // findOversized decides on the requests of every workload that has idle ones on the searched nodes.
 func (s *search) findOversized() {
 	if !s.usageRead {
-		s.usage, s.usageRead = readUsage(s.facts.Snap, s.Options), true
+		s.usage, s.usageRead = readUsage(s.facts, s.Options), true
 		s.hpas, s.hpasErr = facts.ReadHPAs(s.facts.Snap)
 	}
 	s.demands = s.usage.demands(s.searchedNodes())

@@ -173,7 +173,7 @@ func (s *search) listed(d *demand, steps []step) report.PlanWorkload {
 
 // IdleFigures name the workload with the most idle requests in a NodePool, if they fill half a node.
 func IdleFigures(c *scaledown.Cluster, pool string) []report.Figure {
-	u := readUsage(c.Snap, Options{})
+	u := readUsage(c, Options{})
 	if len(u.sample)+len(u.pastPods) == 0 {
 		return nil
 	}
@@ -204,7 +204,7 @@ func IdleFigures(c *scaledown.Cluster, pool string) []report.Figure {
 // IdleCPU returns the CPU that the pods use in one sample, and whether that is next to nothing. Unmeasured pods are not idle.
 func IdleCPU(c *scaledown.Cluster, pods []*corev1.Pod) (used string, idle bool) {
 	const idleCores, idleShare = 0.005, 0.02
-	u := readUsage(c.Snap, Options{})
+	u := readUsage(c, Options{})
 	var sum, requested float64
 	for _, pod := range pods {
 		own, measured := sumOf(running(pod), func(name string) (float64, bool) { return u.sampled(pod, name, corev1.ResourceCPU) })

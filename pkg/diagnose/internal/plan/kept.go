@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	corev1 "k8s.io/api/core/v1"
-
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
@@ -125,5 +123,3 @@ func groupCauses(v *placement.GroupVerdict) (causes []report.PlanKept) {
 }
 
 const notSimulated = report.Reason(scaledown.CheckNotSimulated)
-
-func ownerOf(pod *corev1.Pod) string { return scaledown.WorkloadName(pod) }

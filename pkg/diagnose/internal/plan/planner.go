@@ -27,11 +27,13 @@ type limits struct {
 	// postpone puts off the moves that are unlikely to help until nothing else does: those that failed before the last step, and
 	// the mild fixes for the needs of a node that is still blocked.
 	postpone bool
+	// brief ends the search for a pool's answer before a later step that is costly to find, and that the answer does not show.
+	brief bool
 }
 
 var (
 	smallLimits = limits{singleMoves: math.MaxInt, followUps: 6, trims: math.MaxInt}
-	largeLimits = limits{singleMoves: 6, followUps: 1, postpone: true}
+	largeLimits = limits{singleMoves: 6, followUps: 1, postpone: true, brief: true}
 )
 
 // Planner searches one cluster, at most once for each question. plan, explain and scan show its results.
@@ -61,7 +63,10 @@ type Planner struct {
 }
 
 // question is what a search is for: to shrink some pools, whose names are joined by newlines, or to free one node.
-type question struct{ pools, node string }
+type question struct {
+	pools, node string
+	brief       bool // see limits
+}
 
 // NewPlanner shares the forecast and the budget of effort of the cluster's rules.
 func NewPlanner(c *scaledown.Cluster) *Planner {
@@ -103,7 +108,7 @@ func (p *Planner) solve(q question) *result {
 
 // StepsFor returns the steps of the plan for some NodePools or node groups. bounded says that the search ran out of effort.
 func (p *Planner) StepsFor(pools []string) (steps []Step, bounded bool) {
-	r := p.solve(question{pools: strings.Join(pools, "\n")})
+	r := p.solve(question{pools: strings.Join(pools, "\n"), brief: p.limits.brief})
 	at := r.goal.start
 	for _, st := range r.steps {
 		steps, at = append(steps, r.advice(at, st)), st.outcome

@@ -16,6 +16,7 @@ type search struct {
 	// pools limit the search, and none is all. node is set instead if the question is about one.
 	pools []string
 	node  string
+	brief bool
 	goal  goal
 
 	demands demands
@@ -56,7 +57,7 @@ type result struct {
 }
 
 func (p *Planner) newSearch(q question, limit int) *search {
-	s := &search{Planner: p, node: q.node, goal: goal{start: p.start}, limit: limit, bounded: p.start.Bounded,
+	s := &search{Planner: p, node: q.node, brief: q.brief, goal: goal{start: p.start}, limit: limit, bounded: p.start.Bounded,
 		movers: map[*outcome]*mover{}, joined: map[*move][]*move{}, failed: map[trial]float64{}}
 	if q.pools != "" {
 		s.pools = strings.Split(q.pools, "\n")
@@ -125,6 +126,9 @@ func (s *search) run() (steps []step) {
 func (s *search) next(at *outcome, taken int) (*move, *outcome) {
 	var tried []*move
 	for moves := range s.rounds(at, taken) {
+		if s.brief && taken > 0 && slices.ContainsFunc(moves, func(m *move) bool { return m.divisible }) {
+			break
+		}
 		best, after := s.best(at, moves)
 		if tried = append(tried, moves...); best == nil && !s.exhausted() {
 			continue

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"maps"
 	"math"
 	"regexp"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/kubeletstats"
 	"github.com/noderes/kubectl-noderes/pkg/prometheus"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -31,15 +33,14 @@ type usage struct {
 }
 
 // readUsage takes the Metrics API, or else the kubelets' summaries that a bundle has.
-func readUsage(s *snapshot.Snapshot, o Options) usage {
+func readUsage(c *scaledown.Cluster, o Options) usage {
+	s := c.Snap
 	now, _ := s.Now()
 	at := check.UTC(now)
 	u := usage{source: "one sample of the Metrics API at " + at, pastPods: map[string][]types.NamespacedName{}}
-	var data []byte
-	if data, u.err = s.CustomList(kubeletstats.PodMetrics); u.err == nil {
-		u.sample, u.err = kubeletstats.ParseMetrics(data)
-	}
-	if u.err != nil {
+	if u.sample, u.err = scaledown.PodMetricsOf(c)(); u.sample == nil {
+		_, unread := s.CustomList(kubeletstats.PodMetrics)
+		u.err = cmp.Or(u.err, unread)
 		u.source, u.sample = "one sample of the kubelets' stats at "+at, map[kubeletstats.Cgroup]corev1.ResourceList{}
 		for _, name := range s.NodeNames() {
 			maps.Copy(u.sample, summarized(s.Node(name)))

@@ -75,6 +75,7 @@ type Cluster struct {
 	topology   *floor.Topology
 	bars       int // pairs of a pod and a node that Constrained tried
 	settlement *Settlement
+	podMetrics facts.PodMetrics
 	effort     *Effort                                // shared with the variants
 	volumes    map[[2]string]*corev1.PersistentVolume // by the namespace and name of the claim
 	overlay    *Overlay
@@ -189,3 +190,14 @@ func (c *Cluster) EventsOn(kind, name string) []corev1.Event {
 	})
 	return out
 }
+
+// PodMetricsOf is the sample of the Metrics API, which is parsed at most once for a cluster.
+func PodMetricsOf(c *Cluster) facts.PodMetrics {
+	if c.podMetrics == nil {
+		c.podMetrics = facts.ReadPodMetrics(c.Snap)
+	}
+	return c.podMetrics
+}
+
+// SharePodMetrics gives the cluster a sample that the caller has too, because a large one takes as much memory as the pods.
+func SharePodMetrics(c *Cluster, metrics facts.PodMetrics) { c.podMetrics = metrics }

@@ -93,6 +93,7 @@ func (c *Cluster) checkFix(about report.Subject, f *check.Finding, shown bool, g
 	if !scaledown.Simulated(*f) {
 		return
 	}
+	ofOtherNode := f.Subject.Kind == "Node" && about.Kind != "Node" && goal == forSubject
 	if f.Subject.Kind == "Node" {
 		about = f.Subject
 	}
@@ -103,6 +104,9 @@ func (c *Cluster) checkFix(about report.Subject, f *check.Finding, shown bool, g
 		case !scaledown.Simulable(*f, *remedy), remedy.Check != nil:
 		case !shown:
 			remedy.Check = &report.Check{Outcome: report.NotChecked, Reason: "NotShown", Detail: "Only the first fix of the answer and of each warning is checked."}
+		case ofOtherNode && len(c.Pods)+len(c.Nodes) > variantObjects/2:
+			remedy.Check = &report.Check{Outcome: report.NotChecked, Reason: scaledown.ReasonTooManyFixes,
+				Detail: "In a cluster of this size, a pool's report does not check the fixes of single nodes. To check this one, run: " + change.ExplainNode(about.Name).String()}
 		default:
 			remedy.Check = c.simulate(about, *f, remedy.Steps.Edits(), goal)
 		}
