@@ -130,7 +130,7 @@ func (o *historyOptions) withSinceHint(err error) error {
 	var missing *diagnose.NotFoundError
 	var noWorkload *workload.NotFoundError
 	notInBundle := errors.As(err, &missing) && missing.What != "containers"
-	podGone := collect.IsGone(err) && !errors.As(err, &noWorkload)
+	podGone := collect.IsGone(err) && !errors.As(err, &noWorkload) && !errors.As(err, new(interface{ NamesOtherObject() }))
 	if o.since > 0 || !notInBundle && !podGone && !collect.IsNodeGone(err) {
 		return err
 	}

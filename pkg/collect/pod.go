@@ -35,10 +35,13 @@ func (c *collector) pod(ctx context.Context, name types.NamespacedName) (node st
 			notFound += "; for the node, use node/" + name.Name
 		} else if c.client.has(ctx, resourcePath(workload.Deployment, name.Namespace), name.Name) {
 			notFound += "; for the Deployment, use deploy/" + name.Name
-		} else if near := workload.Nearest(c.client.names(ctx, pods), name.Name); len(near) > 0 {
-			notFound += "; nearest: " + strings.Join(near, ", ")
+		} else {
+			if near := workload.Nearest(c.client.names(ctx, pods), name.Name); len(near) > 0 {
+				notFound += "; nearest: " + strings.Join(near, ", ")
+			}
+			return "", podGoneError(notFound)
 		}
-		return "", podGoneError(notFound)
+		return "", otherObjectError{podGoneError(notFound)}
 	}
 	if err != nil {
 		return "", subjectError(err, "", fmt.Sprintf("get pods in namespace %q", name.Namespace))
@@ -74,6 +77,14 @@ func (c *collector) pod(ctx context.Context, name types.NamespacedName) (node st
 	}
 	return pod.Spec.NodeName, err
 }
+
+// otherObjectError is for the name of a pod that another object has.
+type otherObjectError struct{ podGoneError }
+
+func (e otherObjectError) Unwrap() error { return e.podGoneError }
+
+// NamesOtherObject lets a command leave out hints about deleted pods.
+func (otherObjectError) NamesOtherObject() {}
 
 // onlyResizes copies the entries that tell when a pod was resized in place. The others are large, and no rule reads them.
 func onlyResizes(entries []metav1.ManagedFieldsEntry) (resizes []metav1.ManagedFieldsEntry) {
