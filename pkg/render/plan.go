@@ -208,6 +208,8 @@ func planForecast(plan *report.Plan) string {
 	switch {
 	case plan.Settled == nil:
 		return now + ". No forecast is possible."
+	case planSize(*plan.Settled) == now && len(plan.Later) > 0:
+		return now + ". No removal is expected now."
 	case planSize(*plan.Settled) == now:
 		return now + ". With no change it stays that way."
 	}
@@ -321,6 +323,8 @@ func planResult(r report.Report, withBasis bool) (lines []string) {
 	plan := r.Plan
 	switch {
 	case plan.Settled == nil || len(plan.Steps) > 0:
+	case len(plan.Turnover) == 0 && len(plan.Later) > 0:
+		lines = append(lines, "Nothing to do but wait: no fix was found that frees a node sooner.")
 	case len(plan.Turnover) == 0 && plan.Settled.Nodes < plan.Now.Nodes:
 		lines = append(lines, "No fix was found that frees a further node now.")
 	case len(plan.Turnover) == 0:

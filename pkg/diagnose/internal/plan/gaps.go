@@ -61,7 +61,7 @@ func (s *search) noteGaps(now placement.Size, last *outcome, plan *report.Plan) 
 		case d.Pod != nil:
 			costs = fmt.Sprintf("nodes with pods like %s/%s were not simulated: %s", d.Pod.Namespace, d.Pod.Name, d.Why)
 		case d.Why == placement.DoubtPrices:
-			fix = prices
+			costs, fix = "the plan may keep nodes that can be replaced or deleted: the nodes' own prices are known, but not those of other instance types", prices
 		case d.Why == placement.DoubtSizes:
 			fix = prices + " with the columns cpu_cores and memory_gib"
 		}

@@ -82,7 +82,7 @@ func useFigure(p autoscaler.Part) report.Figure {
 // lessUse names the settings with which the node would be underutilized, as far as the provider has them.
 func (a *Node) lessUse(u autoscaler.Utilization) []check.Remedy {
 	everywhere := report.Warn(report.CautionSideEffect, "This applies to every node whose node group does not override the threshold.")
-	needed := check.NoChange("The node can only be removed if its pods request less.")
+	needed := check.NoChange("The node can only be scaled down if its pods request less.")
 	threshold := append(a.remediesFor(placement.NotUnderutilized), needed)[0]
 	if len(a.verdict.Group.Devices[a.State.Name()]) > 0 {
 		return []check.Remedy{threshold}

@@ -51,7 +51,7 @@ func noPlace(a *Node) []check.Finding {
 		if r, ok := scaledown.LargerMachines(a.Membership); ok {
 			f.Remedies = []check.Remedy{r}
 		}
-		f.Remedies = append(f.Remedies, check.NoChange("The node can only be removed if its pods, or those on other nodes, request less."))
+		f.Remedies = append(f.Remedies, check.NoChange("The node can only be scaled down if its pods, or those on other nodes, request less."))
 	case placement.BySpread:
 		f.Key = workload
 		a.emptiedNodeCounts(&f)
@@ -81,7 +81,7 @@ func noPlace(a *Node) []check.Finding {
 		advise("To free the node, let %s run on nodes with another value of %s.", workload, check.Cut(c.Key, 100))
 	default:
 		f.Reason, f.Key, f.ShortFix = "NoOtherNode", c.Key, "add capacity for the pod"
-		f.Remedies = []check.Remedy{check.NoChange(fmt.Sprintf("The node can only be removed if %s runs with fewer scheduling constraints.", workload))}
+		f.Remedies = []check.Remedy{check.NoChange(fmt.Sprintf("The node can only be scaled down if %s runs with fewer scheduling constraints.", workload))}
 	}
 	return needed(f)
 }

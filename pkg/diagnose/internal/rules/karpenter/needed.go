@@ -183,9 +183,9 @@ func keep(d *need) check.Remedy {
 	case d.why == "":
 		return check.Remedy{Summary: "Pass --prices FILE to see whether a cheaper node could replace this one. plan -o prices prints a file to fill in."}
 	case d.Need != nil && d.Constraint.Kind == placement.ByResources:
-		return check.NoChange("The node can only be removed if its pods, or those on other nodes, request less.")
+		return check.NoChange("The node can only be scaled down if its pods, or those on other nodes, request less.")
 	}
-	return check.NoChange("The node can only be removed if the pods run with lower requests or fewer scheduling constraints.")
+	return check.NoChange("The node can only be scaled down if the pods run with lower requests or fewer scheduling constraints.")
 }
 
 // neededUnblocked reports whether only its pods keep a node.

@@ -19,7 +19,7 @@ func (n *nodeCase) replacementText(d *need) string {
 		return fmt.Sprintf("the pods would need %s new nodes, and Karpenter launches at most 1", d.count(d.verdict.NewNodes))
 	case placement.SpotToSpotOff:
 		if n.gateIsMoot(d) && d.verdict.Cheaper == 0 {
-			return "no cheaper instance type fits, so SpotToSpotConsolidation would not replace it alone"
+			return "no cheaper instance type fits, so enabling SpotToSpotConsolidation would not replace this node by itself"
 		} else if n.gateIsMoot(d) {
 			return fmt.Sprintf("%s, too few to replace a single spot node; merging several has no such minimum", cheaperTypes(fmt.Sprint(d.verdict.Cheaper)))
 		}
