@@ -80,6 +80,9 @@ func TestSweepScanPrescribesWhatExplainDoes(t *testing.T) {
 		for i, row := range all.Scan.Rows {
 			f, scanned := all.Findings[i], changesOf(row.Answer.Fix)
 			explained := b.explanationsOf(t, f.Subject, row.Examples)
+			if len(row.KeptBy) > 0 { // the row shows the fix for the whole pool
+				explained = append(explained, b.explanationsOf(t, report.Subject{Kind: "NodePool", Name: row.KeptBy[0].Pool}, nil)...)
+			}
 			rows += min(len(explained), 1)
 			agrees := func(r report.Report) bool {
 				if fix := row.Answer.Fix; fix != nil && fix.Command == change.ExplainNode(r.Metadata.Name).String() {

@@ -45,18 +45,25 @@ func AppendArgument(container int, field, argument, undo string) TemplatePatch {
 const RolloutHeld report.Reason = "RolloutHeld"
 
 // EditTemplate adds a patch of a workload's template to a remedy, followed by the steps that bring it to all pods. pod is one of them.
-// It resumes a paused Deployment, but deletes no pod and lowers no partition, because no pod is failing.
+// It resumes a paused Deployment that is not known to hold back other changes. It deletes no pod and lowers no partition, because no
+// pod is failing.
 func EditTemplate(pod *facts.Pod, w *facts.Workload, patch TemplatePatch, r check.Remedy) check.Remedy {
 	r.Steps = r.Steps.Then(patch.build(w.Object))
-	switch {
-	case ReachesPods(w, nil):
-	case w.Deployment != nil:
-		next := followUpOf(pod, w)
-		r.Summary, r.Steps, r.Cautions = check.Sentences(r.Summary, next.why), r.Steps.Then(next.steps), r.Cautions.And(next.cautions)
-	default:
-		r.Steps = r.Steps.Then(change.ByHand("Then roll the change out to the pods of " + w.Title() + ": its updateStrategy does not replace them all."))
-		r.Check = &report.Check{Outcome: report.NotChecked, Reason: RolloutHeld, Detail: "The patch alone does not reach the running pods."}
+	if ReachesPods(w, nil) {
+		return r
 	}
+	held := "its updateStrategy does not replace them all"
+	if w.Deployment != nil {
+		pending := pendingInRollout(pod)
+		if len(pending.Fields) == 0 {
+			next := followUpOf(pod, w)
+			r.Summary, r.Steps, r.Cautions = check.Sentences(r.Summary, next.why), r.Steps.Then(next.steps), r.Cautions.And(next.cautions)
+			return r
+		}
+		held = "it is paused, and resuming it also rolls out " + describePending(pending.Fields, pending.Unseen, true)
+	}
+	r.Steps = r.Steps.Then(change.ByHand("Then roll the change out to the pods of " + w.Title() + ": " + held + "."))
+	r.Check = &report.Check{Outcome: report.NotChecked, Reason: RolloutHeld, Detail: "The patch alone does not reach the running pods."}
 	return r
 }
 
