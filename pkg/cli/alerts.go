@@ -11,10 +11,10 @@ import (
 
 // An alert is a Prometheus alert whose cause a command can find.
 type alert struct {
-	// names has the spelling of each common set of rules.
+	// names are the alert's names in the common rule sets, separated by spaces.
 	names   string
 	meaning string
-	// args are those of the command. Words in capitals stand for the alert's labels.
+	// args are the arguments of the command to run. Words in capitals are placeholders for the alert's labels.
 	args string
 	// reason is a word for which explain finding lists the possible causes, or "".
 	reason string
@@ -42,7 +42,7 @@ var alerts = []alert{
 	{"NodeMemoryHighUtilization NodeCPUHighUsage NodeSystemSaturation", "A node has little free memory or CPU time.", explainAlertNode, ""},
 }
 
-// findAlert ignores case, and returns the name as the rules spell it.
+// findAlert looks up an alert by name, ignoring case, and also returns the name's canonical spelling.
 func findAlert(word string) (a alert, name string, ok bool) {
 	for _, a := range alerts {
 		names := strings.Fields(a.names)

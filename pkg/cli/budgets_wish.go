@@ -12,7 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/week"
 )
 
-// wishOptions say when the user wants no disruption.
+// wishOptions are the flags that say when disruption must be blocked: --block, --allow-only and --reasons.
 type wishOptions struct {
 	block, allowOnly []string
 	reasons          []string

@@ -25,10 +25,10 @@ const (
 
 var checkValues = []string{checkAuto, checkLocal, checkServer}
 
-// checkOptions say who checks the leading fix.
+// checkOptions hold --check, which selects whether the first fix is checked locally or by a server-side dry run.
 type checkOptions struct {
 	mode string
-	// reports answers the command's question. It is nil for a command whose fixes the API server does not check.
+	// reports builds the command's reports from a snapshot. It is nil for a command whose fixes are not dry-run.
 	reports func(*snapshot.Snapshot) []report.Report
 }
 
@@ -45,7 +45,7 @@ func (o *checkOptions) validate() error {
 	return nil
 }
 
-// ofBundle hides the dry runs that a bundle has from a local check.
+// ofBundle hides a bundle's recorded dry runs if --check=local is set.
 func (o *checkOptions) ofBundle(s *snapshot.Snapshot) *snapshot.Snapshot {
 	if s == nil || o.mode != checkLocal {
 		return s
@@ -56,14 +56,15 @@ func (o *checkOptions) ofBundle(s *snapshot.Snapshot) *snapshot.Snapshot {
 	return s.WithDryRuns(dryrun.Log{}.Encode())
 }
 
-// checkOnServer returns the snapshot with the dry runs of its leading fixes. A dry run that fails is a result too, so there is no error.
+// checkOnServer dry-runs the reports' first fixes and returns the snapshot with the results. A failed dry run is a result too, so
+// there is no error.
 func (o *clusterOptions) checkOnServer(ctx context.Context, client *collect.Client, s *snapshot.Snapshot) *snapshot.Snapshot {
 	const (
-		// maxRounds covers the search for a smaller size, and the next fix after one that was denied.
+		// maxRounds allows for searching for a smaller size, and for trying the next fix after a denial.
 		maxRounds = 20
 		// maxPerRound is enough for the fixes of 10 workloads.
 		maxPerRound = 30
-		// maxWait is for a webhook that hangs: the cause is known by now.
+		// maxWait limits the wait for a webhook that hangs, because the diagnosis is already done.
 		maxWait = 15 * time.Second
 	)
 	readOnly := o.access.access == string(collect.AccessAPI) && o.check.mode != checkServer
@@ -90,7 +91,8 @@ func (o *clusterOptions) checkOnServer(ctx context.Context, client *collect.Clie
 	return s
 }
 
-// podReports explains the pods that a request names or selects, and leaves errors to the command.
+// podReports returns a function that explains the pods that a request names or selects. It ignores errors, which the command
+// reports.
 func podReports(want collect.Request, options diagnose.Options, history func(*snapshot.Snapshot) *diagnose.History) func(*snapshot.Snapshot) []report.Report {
 	return func(s *snapshot.Snapshot) (reports []report.Report) {
 		if options.History == nil {

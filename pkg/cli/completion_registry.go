@@ -11,7 +11,7 @@ import (
 // the options, the snapshot and the output of every command that a Go program has run.
 var completions sync.Map
 
-// mustRegister panics on a flag that does not exist, which no input can cause.
+// mustRegister registers a flag's completion function. It panics if the flag does not exist, which no input can cause.
 func mustRegister(cmd *cobra.Command, name string, f cobra.CompletionFunc) {
 	flag := cmd.Flag(name)
 	err := cmd.RegisterFlagCompletionFunc(name, func(cmd *cobra.Command, args []string, toComplete string) ([]cobra.Completion, cobra.ShellCompDirective) {
@@ -24,7 +24,7 @@ func mustRegister(cmd *cobra.Command, name string, f cobra.CompletionFunc) {
 	completions.Store(flag, f)
 }
 
-// release lets the garbage collector free a command that is not used again.
+// release drops a finished command's completion functions and flag values, so that the garbage collector can free it.
 func release(cmd *cobra.Command) {
 	forget := func(flag *pflag.Flag) {
 		if _, registered := completions.LoadAndDelete(flag); registered {

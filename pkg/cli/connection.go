@@ -48,8 +48,8 @@ func (o *clusterOptions) addConnectionFlags(cmd *cobra.Command) {
 	o.errOut = cmd.ErrOrStderr
 }
 
-// acceptKubectlFlags gives every command those of kubectl's global flags that it has no use for, hidden and without effect. As in kubectl,
-// an alias may then select a cluster or a namespace for all commands.
+// acceptKubectlFlags adds to every command the kubectl global flags that it does not use, hidden and without effect. As in kubectl,
+// a shell alias can then select a cluster or a namespace for all commands.
 func acceptKubectlFlags(root *cobra.Command) {
 	var flags pflag.FlagSet
 	genericclioptions.NewConfigFlags(false).AddFlags(&flags)
@@ -68,7 +68,8 @@ func acceptKubectlFlags(root *cobra.Command) {
 	visit(root)
 }
 
-// flags are created on first use, because several commands share the options and Go callers can run them without a command.
+// flags returns the kubectl connection flags. They are created on first use, because several commands share the options and Go
+// callers can run them without a command.
 func (o *clusterOptions) flags() *genericclioptions.ConfigFlags {
 	if o.connection == nil {
 		o.connection = genericclioptions.NewConfigFlags(false)
@@ -82,7 +83,8 @@ func (o *clusterOptions) config() clientcmd.ClientConfig {
 	return o.flags().ToRawKubeConfigLoader()
 }
 
-// restConfig is kubectl's, except that a missing kubeconfig is an error instead of a request to localhost:8080.
+// restConfig loads the client config as kubectl does, except that a missing kubeconfig is an error instead of a request to
+// localhost:8080.
 func (o *clusterOptions) restConfig() (*rest.Config, error) {
 	for _, pair := range *o.flags().ImpersonateUserExtra {
 		// ConfigFlags drops such a value, and the request would be made as a different user.

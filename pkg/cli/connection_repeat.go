@@ -12,7 +12,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// repeated are the connection flags that printed commands repeat. If none selects a cluster, that is the context of the bundle.
+// repeated returns the connection flags to repeat in printed commands. If no flag selects a cluster, it uses the context recorded in
+// the bundle.
 func (o *clusterOptions) repeated() (c change.Connection) {
 	f := o.flags()
 	add := func(name string, values ...string) {
@@ -50,12 +51,12 @@ func (o *clusterOptions) repeated() (c change.Connection) {
 	return c
 }
 
-// command is a hint as text, for the cluster of this run.
+// command formats a suggested command, with the connection flags of this run.
 func (o *clusterOptions) command(steps change.Steps) string {
 	return o.repeated().Apply(steps.String())
 }
 
-// connect makes the commands of reports name the cluster of this run.
+// connect adds the connection flags of this run to the commands in the reports.
 func (o *clusterOptions) connect(reports []report.Report) {
 	c := o.repeated()
 	for i := range reports {

@@ -14,7 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// maxListedBytes bounds the names in a message.
+// maxListedBytes limits the total length of the names listed in a message.
 const maxListedBytes = 60
 
 // contents summarizes a bundle: "17 pods in namespace shop; node smt2".

@@ -11,7 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/collect/nodepod"
 )
 
-// These variables set what a cluster's policies require of every debug pod. A flag overrides its variable.
+// These environment variables set what a cluster's policies require of every debug pod. A flag overrides its variable.
 const (
 	imageVariable       = "NODERES_NODE_POD_IMAGE"
 	namespaceVariable   = "NODERES_NODE_POD_NAMESPACE"

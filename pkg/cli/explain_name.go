@@ -17,7 +17,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// executeName explains an argument without a known type: the pod of that name, or else the one workload of that name.
+// executeName explains an argument without a known type: the pod of that name, or else the only workload of that name.
 func (o *ExplainPodOptions) executeName(cmd *cobra.Command, arg string) error {
 	err := o.Complete(cmd, []string{arg})
 	if err == nil && len(o.names) == 1 {
@@ -26,7 +26,7 @@ func (o *ExplainPodOptions) executeName(cmd *cobra.Command, arg string) error {
 	if err == nil {
 		err = o.validateAndRun(cmd)
 	}
-	// Only after a failure, because ingress/web can also be a deleted pod in the namespace ingress.
+	// Suggest another command only after a failure, because ingress/web can also be a deleted pod in the namespace ingress.
 	if unsupported := (*unsupportedTypeError)(nil); errors.As(err, &unsupported) {
 		if next := o.commandInsteadOf(cmd.Context(), unsupported); next != nil {
 			return errors.Join(unsupported, next)
@@ -61,7 +61,7 @@ func (o *ExplainPodOptions) selectWorkloadOfName(ctx context.Context, name strin
 	return nil
 }
 
-// namespaceToSearch is "" for all namespaces.
+// namespaceToSearch returns the namespace in which to look up a name, or "" for all namespaces.
 func (o *ExplainPodOptions) namespaceToSearch(asked string) (string, error) {
 	switch {
 	case o.allNamespaces:
@@ -78,7 +78,7 @@ func (o *ExplainPodOptions) lacksPod(ctx context.Context, namespace, name string
 		if err != nil {
 			return false, err
 		}
-		pods, _ := s.Pods() // the question reports an input without pods
+		pods, _ := s.Pods() // the command reports an input without pods later
 		return !slices.ContainsFunc(pods, func(p corev1.Pod) bool { return p.Name == name && (namespace == "" || p.Namespace == namespace) }), nil
 	}
 	if namespace == "" { // -A cannot name a pod
@@ -126,7 +126,7 @@ func argumentsOf(refs []workload.Ref) (args []string) {
 	return args
 }
 
-// commandInsteadOf names a command for the pods behind an object that cannot be explained itself. It is nil if it finds none.
+// commandInsteadOf returns, as an error, a command that explains the pods behind an unsupported object, or nil if it finds none.
 func (o *ExplainPodOptions) commandInsteadOf(ctx context.Context, object *unsupportedTypeError) error {
 	namespace, err := o.namespaceToSearch(object.namespace)
 	if err != nil || o.explainOptions.validate() != nil {
@@ -161,7 +161,7 @@ func (o *ExplainPodOptions) commandForService(ctx context.Context, namespace, na
 	return fmt.Errorf("to explain the pods that the Service selects, run: %s", o.explainCommand(namespace, "pods", "-l", labels.Set(selector).String()))
 }
 
-// explainCommand asks about another subject in the same cluster or input.
+// explainCommand formats an explain command for another subject in the same cluster or input.
 func (o *ExplainPodOptions) explainCommand(namespace string, subject ...string) string {
 	words := slices.Concat([]string{"explain"}, subject, flagWords("-n", namespace))
 	if o.allNamespaces {

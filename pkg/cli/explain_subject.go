@@ -17,11 +17,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// fewPods is the most pods of an input that are all explained if none is named.
+// fewPods is the largest number of pods in an input for which all are explained when none is named.
 const fewPods = 5
 
-// impliedSubject returns the arguments that --from without a subject stands for: a few pods, with or without the nodes that they run on,
-// or else the only NodePool or node.
+// impliedSubject returns the default arguments for --from without a subject: none if the input has only a few pods and perhaps their
+// nodes, or else its only NodePool or node.
 func (o *ExplainPodOptions) impliedSubject(cmd *cobra.Command) ([]string, error) {
 	if err := o.validate(); err != nil {
 		return nil, err
@@ -30,7 +30,7 @@ func (o *ExplainPodOptions) impliedSubject(cmd *cobra.Command) ([]string, error)
 	if err != nil {
 		return nil, err
 	}
-	// A list that the input lacks is as good as an empty one.
+	// A missing list is treated as empty.
 	pods, _ := s.Pods()
 	nodes, _ := s.Nodes()
 	pools, _ := diagnose.NodePools(s, diagnose.Options{})
@@ -49,7 +49,8 @@ func (o *ExplainPodOptions) impliedSubject(cmd *cobra.Command) ([]string, error)
 	return nil, errNoSubject(cmd, o.from, s)
 }
 
-// findingHint is for a pod's name that is a finding code, a Kubernetes reason or an alert. It is nil for other names.
+// findingHint suggests explain finding if a pod name is really a finding code, a Kubernetes reason or an alert. Otherwise it returns
+// nil.
 func findingHint(name string) error {
 	_, _, isAlert := findAlert(name)
 	if _, isCode := report.Lookup(report.Code(name)); !isCode && !isAlert && len(report.Explaining(name)) == 0 {
@@ -58,7 +59,7 @@ func findingHint(name string) error {
 	return fmt.Errorf("to read what %s means, run: %s", name, change.Plugin("explain", "finding", name))
 }
 
-// findNamespace resolves -A for workloads that are named: they must be in one namespace.
+// findNamespace resolves -A for named workloads, which must all be in one namespace.
 func (o *ExplainPodOptions) findNamespace(ctx context.Context, refs []workload.Ref) (string, error) {
 	client, err := o.cluster.client()
 	if err != nil {

@@ -22,10 +22,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// waitOptions are those of explain --wait.
 type waitOptions struct {
 	flag string
-	// limit is 0 without the flag.
+	// limit is the longest time to wait, or 0 without --wait.
 	limit time.Duration
 	// replacement is the pod to explain if the one that was named is gone after the wait.
 	replacement string
@@ -48,7 +47,7 @@ func (o *waitOptions) complete() (err error) {
 	return err
 }
 
-// validateWait accepts one pod or workload. A bundle is not waited for: it has its recording, or none.
+// validateWait requires exactly one pod or workload. With --from nothing is awaited, so the bundle must already have a recorded run.
 func (o *ExplainPodOptions) validateWait(cmd *cobra.Command) error {
 	if o.wait.limit == 0 {
 		return nil
@@ -80,7 +79,7 @@ func (o *ExplainPodOptions) validateWait(cmd *cobra.Command) error {
 	return nil
 }
 
-// waiter records a run between two readings of the cluster.
+// waiter records a container's next run between two reads of the cluster.
 type waiter struct {
 	*ExplainPodOptions
 	client   *collect.Client
@@ -89,13 +88,14 @@ type waiter struct {
 	line     *progressLine
 	seen     *diagnose.Wait
 	began    time.Time
-	// told has the messages that are given once. phase was written at reported, where there is no terminal.
+	// told has the topics of the one-time messages already shown. Without a terminal, phase and reported are the last phase printed
+	// and its time.
 	told              map[string]bool
 	phase             string
 	reported, sampled time.Time
 }
 
-// readWithRun reads the cluster, records a run, and reads it again. If the wait is interrupted, the first reading has to do.
+// readWithRun reads the cluster, records a run, and reads the cluster again. If the wait is interrupted, it uses the first snapshot.
 func (o *ExplainPodOptions) readWithRun(ctx context.Context, want collect.Request) (*snapshot.Snapshot, map[string]error, *collect.Client, error) {
 	of := workload.Ref{Kind: workload.Pod}
 	if want.Select != nil {
@@ -144,7 +144,7 @@ func hasContainer(s *snapshot.Snapshot, namespace, name string) bool {
 	})
 }
 
-// readAgain also reads the pod that ran, if it has replaced the one that was named.
+// readAgain reads the cluster after the run. If the named pod was replaced, it also reads the replacement.
 func (w *waiter) readAgain(ctx context.Context, want collect.Request, ran string) (*snapshot.Snapshot, map[string]error, error) {
 	replaced := want.Select == nil && ran != "" && ran != want.Pods[0].Name
 	if replaced {
@@ -179,7 +179,7 @@ func (w *waiter) showSoFar(s *snapshot.Snapshot, want collect.Request) {
 	}
 }
 
-// tell writes a line for people. A program that reads standard error gets only warnings.
+// tell prints a status message, unless the output is for programs and standard error is not a terminal.
 func (w *waiter) tell(text string) {
 	if w.line.isTerminal || !w.forPrograms() {
 		w.line.above(render.Escape(text))
@@ -195,7 +195,7 @@ func (w *waiter) once(topic string) bool {
 	return first
 }
 
-// record returns when the wait is over and its debug pods are gone.
+// record samples the run. It returns when the wait is over and its debug pods are deleted.
 func (w *waiter) record(ctx context.Context) (p diagnose.WaitProgress, err error) {
 	if w.access, w.nodePods, err = w.cluster.access.complete(w.cluster.timeout); err != nil {
 		return p, err
@@ -227,7 +227,7 @@ func (w *waiter) record(ctx context.Context) (p diagnose.WaitProgress, err error
 	return w.poll(ctx, sampler)
 }
 
-// poll reads the subject until the wait is over. Readings that fail are tried again for as long as --timeout.
+// poll reads the subject until the wait is over. Failed reads are retried for up to --timeout.
 func (w *waiter) poll(ctx context.Context, sampler *collect.Top) (p diagnose.WaitProgress, err error) {
 	var failingSince time.Time
 	for {
@@ -304,8 +304,8 @@ func (w *waiter) report(p diagnose.WaitProgress) {
 	}
 }
 
-// sampleWithoutDebugPod reads the running pods on nodes that are not recorded, with the access that remains. Each reading takes several
-// requests, so they get rarer as the wait goes on.
+// sampleWithoutDebugPod samples the running pods on nodes that no debug pod records, by exec or through the API only. Each sample
+// takes several requests, so they become less frequent as the wait goes on.
 func (w *waiter) sampleWithoutDebugPod(ctx context.Context, p diagnose.WaitProgress, unrecorded map[string]error) {
 	want := collect.Request{Access: collect.AccessExec, NodePods: collect.NodePods{Mark: w.nodePods.Mark}, Container: w.container, Inspect: !w.cluster.access.noInspect, Now: time.Now()}
 	if w.access == collect.AccessAPI {

@@ -34,7 +34,7 @@ func fitsSummary(markdown string) bool {
 	return err == nil && strings.Count(text.String(), "\n") <= summaryLines
 }
 
-// paragraphsOf splits a section, up to its first subsection, where it can be cut: never in a code block, or after a colon.
+// paragraphsOf splits a section, up to its first subsection, into paragraphs. It never splits inside a code block or after a colon.
 func paragraphsOf(page, heading string) (paragraphs []string, hasSubsections bool) {
 	_, section, _ := strings.Cut(page, "\n## "+heading+"\n")
 	section, _, _ = strings.Cut(section, "\n## ")

@@ -12,12 +12,12 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// firstAnswerWaits bound the attempts at a first answer. The first ends the wait for a kubelet that hangs, and the second is for a slow
-// connection or login.
+// firstAnswerWaits are the timeouts of the attempts at a preliminary answer. The first gives up on a kubelet that hangs, and the
+// second allows for a slow connection or login.
 var firstAnswerWaits = []time.Duration{600 * time.Millisecond, 5 * time.Second}
 
-// showFirstAnswer reads only the API while the kubelet is asked and a debug pod starts, and shows a problem that it finds above the progress
-// line. The returned function ends it.
+// showFirstAnswer shows a preliminary answer above the progress line, from API data only, while the debug pod starts. The returned
+// function stops it.
 func showFirstAnswer(ctx context.Context, client *collect.Client, want collect.Request, line *progressLine) (stop func()) {
 	if !line.isTerminal || want.Access != collect.AccessNode {
 		return func() {}

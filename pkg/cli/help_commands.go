@@ -50,7 +50,8 @@ func commandList(cmd *cobra.Command, width int) string {
 	case len(groups) == 0:
 		return all
 	case width == 0:
-		// Scripts take the first word of each line under that heading for a command, so a pipe gets the questions apart.
+		// Scripts parse the first word of each line under "Available Commands" as a command, so in a pipe the questions get their
+		// own section.
 		return "Commands by question:\n" + twoColumns(index, 0) + "\n" + all
 	}
 	var text strings.Builder

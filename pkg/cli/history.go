@@ -17,7 +17,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// prometheusVariable names the Prometheus where no flag does.
+// prometheusVariable is the environment variable with the default for --prometheus.
 const prometheusVariable = "NODERES_PROMETHEUS"
 
 // noPrometheus is the value of --prometheus that disables history.
@@ -125,7 +125,7 @@ func (o *historyOptions) read(s *snapshot.Snapshot) *diagnose.History {
 	return diagnose.ReadHistory(s, o.since, o.until)
 }
 
-// withSinceHint adds to the error about a pod, node or Job that does not exist that history may know it.
+// withSinceHint suggests --since in the error for a pod, node or Job that does not exist, because Prometheus may still have it.
 func (o *historyOptions) withSinceHint(err error) error {
 	var missing *diagnose.NotFoundError
 	var noWorkload *workload.NotFoundError
@@ -137,7 +137,7 @@ func (o *historyOptions) withSinceHint(err error) error {
 	return errors.Join(err, errors.New("events last an hour; for an earlier removal, add --since=24h to read Prometheus"))
 }
 
-// parseDays reads a duration that may be in days.
+// parseDays parses a positive duration of up to 31 days. It also accepts days, such as 7d.
 func parseDays(flag, text string) (time.Duration, error) {
 	const maxRange = 31 * 24 * time.Hour
 	written := text

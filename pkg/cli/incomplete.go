@@ -14,8 +14,8 @@ import (
 
 var errInterrupted = errors.New("interrupted")
 
-// checkComplete is an error under --fail-on if a report is incomplete, because a check that did not run has not passed. Otherwise it warns
-// if the output format has no place to say so.
+// checkComplete returns an error under --fail-on if a report is incomplete, because a check that did not run has not passed.
+// Otherwise it warns if the output format cannot show that.
 func (o *outputOptions) checkComplete(reports []report.Report, hasFinding bool) error {
 	var reads []report.FailedRead
 	for _, r := range reports {
@@ -24,7 +24,7 @@ func (o *outputOptions) checkComplete(reports []report.Report, hasFinding bool) 
 	return o.checkFailedReads(reads, hasFinding, o.showsIncomplete())
 }
 
-// checkFailedReads is checkComplete for reads that the output has shown or not.
+// checkFailedReads is checkComplete for a list of failed reads. shown is true if the output already lists them.
 func (o *outputOptions) checkFailedReads(reads []report.FailedRead, hasFinding, shown bool) error {
 	if o.failOn != "" && !hasFinding {
 		if !o.ignoreForbidden || slices.ContainsFunc(reads, func(read report.FailedRead) bool { return !read.LacksPermission() }) {

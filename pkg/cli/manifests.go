@@ -38,12 +38,12 @@ func (o *manifestOptions) validate(from string) error {
 	return nil
 }
 
-// read also accepts blocks of disruption budgets if budgets is set.
+// read parses the files. With budgets, it also accepts bare blocks of disruption budgets.
 func (o *manifestOptions) read(in io.Reader, budgets bool) (*fileset.Files, error) {
 	return fileset.Read(fileset.Options{Names: o.files, In: in, Recursive: o.recursive, Budgets: budgets})
 }
 
-// withUnrendered adds to an error for files without a wanted object how to get those that another tool makes.
+// withUnrendered adds advice on rendering to the error for files that lack a wanted object, if some files need another tool first.
 func withUnrendered(err error, files *fileset.Files) error {
 	if err == nil || len(files.Unrendered) == 0 {
 		return err

@@ -2,7 +2,8 @@ package cli
 
 import "runtime/debug"
 
-// tunesCollector is false in tests, whose commands share a process and would restore each other's settings.
+// tunesCollector enables garbage collector tuning. It is false in tests, whose commands share a process and would restore each
+// other's settings.
 var tunesCollector = true
 
 // collectEarly makes the garbage collector trade CPU time for memory, until restore is called.
@@ -14,7 +15,7 @@ func collectEarly(percent int) (restore func()) {
 	return func() { debug.SetGCPercent(was) }
 }
 
-// limitMemory lowers the soft limit of the process, until restore is called.
+// limitMemory lowers the Go runtime's soft memory limit, until restore is called.
 func limitMemory(bytes int64) (restore func()) {
 	if !tunesCollector {
 		return func() {}

@@ -17,14 +17,15 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// poolSet is NodePools that can be in one cluster. Overlays that have a NodePool of the same name are in different sets.
+// poolSet is a set of NodePools that can coexist in one cluster. Overlays that have a NodePool of the same name are in different
+// sets.
 type poolSet struct {
 	pools   []karpenter.NodePool
 	sources map[string]diagnose.BudgetSource
 }
 
-// readNodePools reads the NodePools of -f as the API server would store them, and skips other kinds. unread are those whose budgets
-// only Terraform knows.
+// readNodePools reads the NodePools of -f as the API server would store them, and skips other kinds. unread lists those whose
+// budgets depend on Terraform expressions.
 func (o *BudgetsOptions) readNodePools() (sets []poolSet, unread []report.FailedRead, err error) {
 	files, err := o.manifests.read(o.In, true)
 	if err != nil {
@@ -72,7 +73,7 @@ func (o *BudgetsOptions) addNodePool(sets []poolSet, object fileset.Object) ([]p
 		}
 		from.Invalid = err.Error()
 	}
-	// An unknown field of a budget is a finding.
+	// Unknown fields of a budget are reported as findings, so the note omits them.
 	noteIgnored(o.ErrOut, object.Place, slices.DeleteFunc(ignored, func(field string) bool { return strings.HasPrefix(field, "spec.disruption.budgets[") }))
 	i := 0
 	for ; i < len(sets); i++ {
@@ -91,10 +92,11 @@ func (o *BudgetsOptions) addNodePool(sets []poolSet, object fileset.Object) ([]p
 	return sets, nil
 }
 
-// neutralNodePool has values from which no rule concludes anything, for fields that are unknown or invalid.
+// neutralNodePool has placeholder values that trigger no rule, for fields that are unknown or invalid.
 const neutralNodePool = `{"apiVersion":"karpenter.sh/v1","kind":"NodePool","spec":{"template":{"spec":{"expireAfter":"Never"}},"disruption":{"consolidateAfter":"0s"}}}`
 
-// budgetsAlone is a NodePool with only the budgets of an invalid one. found is false if it has none, or the fault is in them.
+// budgetsAlone returns a NodePool with only the budgets of an invalid one. found is false if it has no budgets, or they are invalid
+// too.
 func budgetsAlone(object manifest.Object, version string) (pool karpenter.NodePool, found bool) {
 	var written, alone map[string]any
 	if json.Unmarshal(object.JSON, &written) != nil || json.Unmarshal([]byte(neutralNodePool), &alone) != nil {
@@ -158,7 +160,7 @@ func rejectedNodePool(violations []karpenter.Violation) error {
 	return fmt.Errorf("the API server would reject this NodePool: %s", strings.Join(texts, "; "))
 }
 
-// defaultNodePool has Karpenter's default budget and nothing else, for a wish without a NodePool.
+// defaultNodePool returns a NodePool with only Karpenter's default budget, for --block or --allow-only without a NodePool.
 func defaultNodePool(version string) (karpenter.NodePool, error) {
 	const object = `{"apiVersion":"karpenter.sh/v1","kind":"NodePool","metadata":{"name":"` + manifest.Unnamed + `"},"spec":{"template":{"spec":{"expireAfter":"Never"}}}}`
 	pool, _, err := parseNodePool(manifest.Object{JSON: []byte(object)}, version)

@@ -17,7 +17,7 @@ import (
 const (
 	formatGoTemplate    = "go-template"
 	formatCustomColumns = "custom-columns"
-	// fromFile ends the name of a format whose argument is a file with the template.
+	// fromFile is the suffix of formats whose argument is a template file.
 	fromFile = "-file"
 
 	maxTemplateFile = 1 << 20

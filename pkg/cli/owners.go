@@ -15,8 +15,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// cutOwners takes the controllers of other kinds out of the arguments, such as the database/main that scan prints for an operator's pods.
-// NAMESPACE/POD has the same form, so the input decides, and a pod of that name wins. namespace is the value of -n.
+// cutOwners removes custom controllers from the arguments, such as the database/main that scan prints for an operator's pods.
+// NAMESPACE/POD has the same form, so both are looked up, and a pod of that name wins. namespace is the value of -n.
 func (o *sourceOptions) cutOwners(args []string, namespace string) (owners []workload.Ref, rest []string, err error) {
 	for _, arg := range args {
 		word, name, _ := strings.Cut(arg, "/")
@@ -87,7 +87,7 @@ func (o *sourceOptions) errNotAType(word, name, namespace string) error {
 	return fmt.Errorf("if %q is a type, it must be a pod, workload, node, nodeclaim or nodepool, or %q must control a pod%s", word, name, where)
 }
 
-// lookUp reports whether KIND/NAME is a pod as NAMESPACE/POD, which is tried only with orPod, or else the controller of pods.
+// lookUp reports whether WORD/NAME is NAMESPACE/POD, which is tried only with orPod, or else the KIND/NAME of a controller of pods.
 func (o *sourceOptions) lookUp(ref workload.Ref, orPod bool) (isPod, isOwner bool, err error) {
 	if err := errors.Join(o.complete(), o.validate()); err != nil {
 		return false, false, err
@@ -97,7 +97,7 @@ func (o *sourceOptions) lookUp(ref workload.Ref, orPod bool) (isPod, isOwner boo
 		if err != nil {
 			return false, false, err
 		}
-		pods, _ := s.Pods() // the question reports an input without pods
+		pods, _ := s.Pods() // the command reports an input without pods later
 		isPod = orPod && slices.ContainsFunc(pods, func(p corev1.Pod) bool { return p.Namespace == ref.Kind.Kind && p.Name == ref.Name })
 		return isPod, !isPod && slices.ContainsFunc(pods, func(p corev1.Pod) bool { return workload.Owner{Ref: ref}.Owns(&p.ObjectMeta) }), nil
 	}
@@ -128,7 +128,8 @@ func (o *sourceOptions) withTypeHint(err error) error {
 	return errors.Join(err, o.typeHint)
 }
 
-// customKindWithSameName finds the controller behind a workload that was not found. Some operators have kinds with built-in names, such as StatefulSet.
+// customKindWithSameName looks for a custom controller with the kind and name of a workload that was not found. Some operators have
+// kinds with built-in names, such as StatefulSet.
 func (o *sourceOptions) customKindWithSameName(err error) (workload.Ref, bool) {
 	var missing *workload.NotFoundError
 	if !errors.As(err, &missing) || missing.Ref.Kind.IsCustom() {
@@ -140,7 +141,7 @@ func (o *sourceOptions) customKindWithSameName(err error) (workload.Ref, bool) {
 	return ref, isOwner
 }
 
-// nearestType suggests the type that a word is most like. It is nil if there is none.
+// nearestType returns a "did you mean" error with the type most similar to word, or nil if none is close.
 func nearestType(word, name string) error {
 	types := []string{"pod", "node", "nodeclaim", "nodepool", "deploy", "deployment", "statefulset", "daemonset", "replicaset", "job", "cronjob"}
 	if near := workload.Nearest(types, strings.ToLower(word)); len(near) > 0 && len(word) <= len(near[0])+1 { // "nodejs-apps" is no typo

@@ -29,8 +29,8 @@ func (o *outputOptions) isPage() bool { return strings.EqualFold(o.output, forma
 // holdsBundle reports whether the output embeds the collected data.
 func (o *outputOptions) holdsBundle() bool { return o.isPage() && !o.noBundle }
 
-// redacted is a bundle as a live run would have collected it, so that a page quotes no secret from it. One that cannot be packed
-// stays as it is; the page then says so and holds no bundle.
+// redacted redacts a snapshot as a live run would, so that an HTML page quotes no secret from it. A snapshot that cannot be archived
+// is returned unchanged; the page then says so and embeds no bundle.
 func redacted(s *snapshot.Snapshot) *snapshot.Snapshot {
 	var archive bytes.Buffer
 	if collect.WriteRedacted(&archive, s) != nil {

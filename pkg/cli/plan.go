@@ -25,7 +25,7 @@ type planOptions struct {
 	windows   []string
 	history   historyOptions
 	manifests manifestOptions
-	// namespaceFlag is for objects in the files that name none.
+	// namespaceFlag is the default for objects in the files that have no namespace.
 	namespaceFlag string
 }
 

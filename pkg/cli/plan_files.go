@@ -27,7 +27,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// planInput is what plan -f has read. An object with Terraform expressions waits for the cluster's values of those fields.
+// planInput is what plan -f has read. waiting has the objects with Terraform expressions, which are filled in from the cluster
+// later.
 type planInput struct {
 	files   diagnose.PlanFiles
 	waiting []fileset.Object
@@ -91,7 +92,8 @@ func (in *planInput) unchecked(object, why string) {
 	in.files.Unchecked = append(in.files.Unchecked, report.PlanUnchecked{Object: object, Why: why})
 }
 
-// addWaiting checks the literal fields of the objects that the cluster has. They stay listed as unchecked for the others.
+// addWaiting adds the waiting objects that exist in the cluster, with its values for their Terraform expressions. They stay listed
+// as unchecked, because only their literal fields are checked.
 func (o *planOptions) addWaiting(in *planInput, s *snapshot.Snapshot) {
 	for _, object := range in.waiting {
 		stored, err := s.ObjectJSON(referenceOf(object.Object))

@@ -21,7 +21,8 @@ const (
 
 var simulatedKinds = []string{"NodePool", "PodDisruptionBudget", "Deployment", "StatefulSet", "HorizontalPodAutoscaler"}
 
-// comparedKinds are those that matter besides any with a pod template. A kind is true if it has a namespace.
+// comparedKinds are compared with the cluster, as is any kind that sets containers or resources. The value is true for namespaced
+// kinds.
 var comparedKinds = map[string]bool{
 	"DaemonSet": true, "Job": true, "CronJob": true, "Pod": true, "LimitRange": true, "ResourceQuota": true, "VerticalPodAutoscaler": true,
 	"ScaledObject": true, "ScaledJob": true, "MachineDeployment": true, "MachinePool": true, "MachineSet": true, "CapacityBuffer": true,
@@ -44,7 +45,7 @@ func roleOf(o manifest.Object) kindRole {
 	return ignoredKind
 }
 
-// setsResources reports whether the spec of a custom resource has containers, or the CPU or memory of some.
+// setsResources reports whether an object's spec has containers, or CPU or memory requests or limits, at any depth.
 func setsResources(object []byte) bool {
 	var o struct{ Spec any }
 	if json.Unmarshal(object, &o) != nil {

@@ -7,10 +7,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/unwrap"
 )
 
-// maxPastedPrices bounds a price file that is searched for blocks.
+// maxPastedPrices is the largest price file that is searched for tables within pasted text.
 const maxPastedPrices = 4 << 20
 
-// priceLine is a line of a table or a metric. A block without one is some other part of a pasted text.
+// priceLine matches a row of a price table or a Karpenter metric. A block of pasted text without one is unrelated.
 var priceLine = regexp.MustCompile(`(?mi)^karpenter_|[,;|\t][ "]*(?:on[ _-]?demand|spot|reserved)[ "]*[,;|\t]|[,;|\t].*[,;|\t].*[,;|\t][ "$]*[0-9]`)
 
 // parsePrices reads a price file, which may be pasted text. Several tables are read as one, so that a duplicate is an error.

@@ -23,7 +23,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// ScanOptions are those of `scan`.
+// ScanOptions are the options of `scan`.
 type ScanOptions struct {
 	sourceOptions
 	outputOptions
@@ -48,14 +48,14 @@ type ScanOptions struct {
 	namespaceInferred bool
 }
 
-// NewScanOptions are the defaults.
+// NewScanOptions returns the default options.
 func NewScanOptions(streams genericiooptions.IOStreams) *ScanOptions {
 	o := &ScanOptions{IOStreams: streams}
 	o.cluster = &clusterOptions{}
 	return o
 }
 
-// NewCmdScan ranks what is wrong in a cluster.
+// NewCmdScan returns the scan command, which ranks the problems in a cluster.
 func NewCmdScan(streams genericiooptions.IOStreams) *cobra.Command {
 	o := NewScanOptions(streams)
 	cmd := &cobra.Command{
@@ -118,7 +118,7 @@ func NewCmdScan(streams genericiooptions.IOStreams) *cobra.Command {
 	return cmd
 }
 
-// Complete fills what arguments and flags imply.
+// Complete derives the scope and filter from the arguments and flags.
 func (o *ScanOptions) Complete(_ *cobra.Command, args []string) error {
 	if err := o.sourceOptions.complete(); err != nil {
 		return err
@@ -173,7 +173,8 @@ func (o *ScanOptions) Complete(_ *cobra.Command, args []string) error {
 	return nil
 }
 
-// cutType takes "pods" and "nodes" for what to scan, and TYPE NAME for TYPE/NAME. As names, they would hide every row.
+// cutType treats a lone "pods" or "nodes" as what to scan, and converts TYPE NAME to TYPE/NAME. As names, types would hide every
+// row.
 func (o *ScanOptions) cutType(args []string) []string {
 	if len(args) != 1 || resourceKind(args[0]) == "" {
 		return typedNames(args)
@@ -261,7 +262,7 @@ func (o *ScanOptions) question() []string {
 		"--code", strings.Join(o.codes, ","), "--at", o.atFlag)...)
 }
 
-// text is the table, or each row in full where rows are named.
+// text prints the table, or each row in full with -o wide or if rows are named.
 func (o *ScanOptions) text(w io.Writer, r report.Report) error {
 	namedRows := len(o.filter.Names) > 0 && !o.noHeaders
 	if o.output == formatWide || namedRows {
@@ -278,7 +279,7 @@ func (o *ScanOptions) text(w io.Writer, r report.Report) error {
 // Run shows the table.
 func (o *ScanOptions) Run(ctx context.Context) (err error) {
 	defer o.withUnsaved(&err)
-	// A page of a list is garbage once it is counted.
+	// Each page of a list becomes garbage as soon as it is counted.
 	defer collectEarly(50)()
 	if o.from != "" { // all pods stay in memory: collect garbage earlier as they near 1 GB
 		defer limitMemory(750 << 20)()

@@ -72,7 +72,7 @@ func noteRead(w io.Writer, s *snapshot.Snapshot, read dump.Summary, at time.Time
 	}
 }
 
-// countOf distinguishes a missing list from an empty one.
+// countOf formats the number of items in a list, and distinguishes a missing list from an empty one.
 func countOf[T any](list func() ([]T, error), what string) string {
 	items, err := list()
 	if err != nil {

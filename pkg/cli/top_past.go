@@ -53,7 +53,7 @@ func (o *TopPodsOptions) readPast(ctx context.Context, incomplete func(why strin
 		if err != nil {
 			return nil, prometheus.Window{}, err
 		}
-		pods, _ := s.Pods() // without them only pods of one name in several clusters are left out
+		pods, _ := s.Pods() // needed only to tell apart same-named pods of several clusters
 		h, err := prometheus.ReadOf(s.File, o.history.since, o.history.until, workload.UIDs(pods))
 		if h != nil && err != nil {
 			incomplete(err.Error())

@@ -12,7 +12,7 @@ import (
 // general is the annotation of flags that `options` describes instead of each command's help. Its value is their group.
 const general = "noderes_general"
 
-// The groups of `options`. A command's help names the flags that it has of the first four.
+// The flag groups of `options`. A command's help names its flags from the first four.
 const (
 	inputFlags      = "Input"
 	outputFlags     = "Output"

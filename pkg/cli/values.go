@@ -21,7 +21,7 @@ import (
 // valuesOptions are the values files of Helm releases.
 type valuesOptions struct {
 	args []string
-	// outline is what is kept of them, once they were read.
+	// outline is the reduced form of the files, once they have been read.
 	outline []byte
 }
 
@@ -57,7 +57,7 @@ func (o *valuesOptions) validate(others ...string) error {
 	return nil
 }
 
-// read reduces the files, so that a mistake in them is reported before any cluster is read.
+// read parses the files and reduces them to an outline, so that errors in them are reported before any cluster is read.
 func (o *valuesOptions) read(in io.Reader) error {
 	if o.outline != nil {
 		return nil
@@ -110,7 +110,7 @@ func (o *valuesOptions) addTo(s *snapshot.Snapshot) *snapshot.Snapshot {
 	return s.WithValues(o.outline)
 }
 
-// checkOneRelease fails if the same values were searched for the pods of several releases. They are those of only one.
+// checkOneRelease fails if one --values argument was used for the pods of several Helm releases, because it can belong to only one.
 func (o *valuesOptions) checkOneRelease(reports []report.Report) error {
 	served := map[string]map[report.ReleaseID]bool{} // by the name in the argument
 	for _, arg := range o.args {

@@ -19,7 +19,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// verifyOptions are those of `verify`.
 type verifyOptions struct {
 	explainOptions
 	namespace string
@@ -104,7 +103,7 @@ func newCmdVerify(streams genericiooptions.IOStreams, after func(time.Duration) 
 	return cmd
 }
 
-// Complete fills what arguments and flags imply.
+// Complete derives the watch options from the arguments and flags.
 func (o *verifyOptions) Complete(cmd *cobra.Command, args []string) error {
 	var err error
 	if o.watch.Of, err = o.subject(cmd, typedNames(args)); err != nil {
@@ -168,7 +167,7 @@ func (o *verifyOptions) Validate() error {
 	return o.explainOptions.validate()
 }
 
-// checkNextFix lets the API server check the fix that the answer leads to.
+// checkNextFix dry-runs on the API server the fix that the answer suggests next.
 func (o *verifyOptions) checkNextFix(ctx context.Context, s *snapshot.Snapshot) *snapshot.Snapshot {
 	client, err := o.cluster.client()
 	if err != nil {

@@ -36,7 +36,7 @@ type watcher struct {
 	// reported is the progress that was last written as a line, nil before the first.
 	reported  *diagnose.WatchProgress
 	extension string
-	// unread are the failed reads of the first reading, which has the earlier failures, and unsampled those of the last sample.
+	// unread are the failed reads of the first poll, which also reads earlier failures. unsampled are those of the last sample.
 	unread, unsampled []snapshot.FailedRead
 	// jobHintDue is set until the command that starts a Job has been shown.
 	jobHintDue bool
@@ -89,7 +89,7 @@ func (o *verifyOptions) watchCluster(ctx context.Context) (*snapshot.Snapshot, e
 	return w.seen.AddTo(last, ctx.Err() != nil)
 }
 
-// cancelingWriter ends the watch when its reader is gone, such as head, so that the debug pods are deleted.
+// cancelingWriter cancels the watch when a write fails, as when piped to head, so that the debug pods are deleted.
 type cancelingWriter struct {
 	io.Writer
 	cancel context.CancelFunc
@@ -103,7 +103,8 @@ func (w cancelingWriter) Write(data []byte) (int, error) {
 	return n, err
 }
 
-// isOver also applies the bound by the local clock, because the watch has the times of the API server.
+// isOver reports whether the watch is done or past its time limit by the local clock. The progress itself uses the API server's
+// clock.
 func (w *watcher) isOver(p diagnose.WatchProgress) bool {
 	return p.Done || time.Since(w.began) >= p.Bound+w.interval
 }
@@ -136,7 +137,7 @@ func (o *verifyOptions) newWatcher() (*watcher, error) {
 	return w, nil
 }
 
-// tell writes a line for people. A program that reads standard error gets only warnings.
+// tell prints a status message, unless the output is for programs and standard error is not a terminal.
 func (w *watcher) tell(text string) {
 	if w.line.isTerminal || !w.forPrograms() {
 		w.line.above(render.Escape(text))
@@ -145,7 +146,7 @@ func (w *watcher) tell(text string) {
 
 func (w *watcher) warn(text string) { w.line.above("warning: " + render.Escape(text)) }
 
-// follow samples until the watch is done or ctx is. Readings that fail are tried again for as long as --timeout.
+// follow samples until the watch is done or ctx ends. Failed reads are retried for up to --timeout.
 func (w *watcher) follow(ctx context.Context) error {
 	var failingSince time.Time
 	for {
@@ -194,7 +195,7 @@ func (w *watcher) report(p diagnose.WatchProgress) {
 		w.tell(p.Extension)
 	}
 	w.line.say(p.Text)
-	p.Elapsed = max(p.Elapsed, time.Since(w.began)) // it stands still while readings fail
+	p.Elapsed = max(p.Elapsed, time.Since(w.began)) // p.Elapsed does not advance while reads fail
 	changed := first || p.Phase != w.reported.Phase
 	if changed || p.Elapsed+w.pause(p)-w.reported.Elapsed >= maxSilence {
 		if w.reported = &p; !w.line.isTerminal {
@@ -208,7 +209,8 @@ func (w *watcher) report(p diagnose.WatchProgress) {
 	}
 }
 
-// pause gives a short watch enough samples for a trend, and catches the start and the end of a rollout.
+// pause returns the time until the next sample: short enough to give a short watch a trend, and to catch the start and end of a
+// rollout.
 func (w *watcher) pause(p diagnose.WatchProgress) time.Duration {
 	const minSamples, duringRollout = 12, 2 * time.Second
 	switch {
@@ -261,7 +263,7 @@ func (w *watcher) observe(ctx context.Context, s *snapshot.Snapshot) error {
 	toRecord := w.seen.Record(s, w.usage.Runs)
 	p := w.seen.Progress()
 	if dry, _ := w.cluster.access.dry(); !dry && !p.Done {
-		w.sampler.Record(toRecord) // the samples below stand in where it fails
+		w.sampler.Record(toRecord) // where it fails, the samples below are the fallback
 	}
 	doneWithoutSamples := p.Done && w.sampled == 0
 	if dry, _ := w.cluster.access.dry(); dry || len(p.Sample) == 0 || doneWithoutSamples {

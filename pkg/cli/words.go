@@ -142,7 +142,7 @@ func withoutToken(args []string) []string {
 
 func didYouMean(what string) error { return fmt.Errorf("did you mean %s?", what) }
 
-// seeHelp is in kubectl's words.
+// seeHelp returns kubectl's usual pointer to --help.
 func seeHelp(command string) error {
 	//lint:ignore ST1005 it is a line of its own
 	return fmt.Errorf("See '%s --help' for usage and examples", command)

@@ -12,8 +12,8 @@ import (
 // neighbour prefixes the sections for objects that were not asked about.
 const neighbour = "neighbour-"
 
-// prune reduces a value in place and returns it, or nil if nothing of it is kept. Parent is the object that holds the value, and
-// program the settings of the pod or template that it is part of.
+// prune reduces a value in place to what the rule allows and returns it, or nil if nothing is kept. parent is the object that holds
+// the value; program has the settings of the enclosing pod or template.
 func prune(r *allowlist.Rule, value any, parent map[string]any, program *settings) any {
 	if r.Fields == nil && r.Filter != "empty" {
 		return filter(r.Filter, value, parent, program)

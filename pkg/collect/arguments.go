@@ -32,7 +32,7 @@ func locateArguments(o map[string]any, original func(arguments []any, of string)
 	}
 }
 
-// isUnredacted reports whether redaction would change a list. One that it would not change may come from an earlier release.
+// isUnredacted reports whether redaction would change an argument list. If not, an earlier release may already have redacted it.
 func isUnredacted(arguments []any, of string) bool {
 	return !slices.Equal(textsOf(sizing(arguments, of)), textsOf(arguments))
 }

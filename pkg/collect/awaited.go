@@ -25,7 +25,7 @@ func (c *Client) track(path string) (done func()) {
 	}
 }
 
-// Awaited names what has been requested for longer than some time, the oldest first.
+// Awaited names the resources whose requests have been pending for more than longerThan, oldest first.
 func (c *Client) Awaited(longerThan time.Duration) []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -30,7 +30,7 @@ type Census struct {
 	Nodes bool
 	// NodePool restricts both to the nodes of one pool.
 	NodePool string
-	// MostNodes bounds the nodes whose kubelets or files are read: first those with the least healthy pods, then a sample.
+	// MostNodes limits how many nodes have their kubelet or files read: first those with the least healthy pods, then a sample.
 	MostNodes int
 	// Earlier is the snapshot of a previous scan. Its nodes are copied, and other nodes are read.
 	Earlier *snapshot.Snapshot
@@ -54,7 +54,7 @@ type counting struct {
 	unhealthyNodes int
 }
 
-// maxOwnerChains is how many workloads have their owner chain read.
+// maxOwnerChains limits how many workloads have their owner chain read.
 const maxOwnerChains = 50
 
 // count lists the selected pods once. With all, it keeps every pod of the cluster, trimmed, for the scale-down rules.
@@ -141,7 +141,7 @@ func (c *collector) count(ctx context.Context, all bool) {
 	n.census.Close()
 }
 
-// decode leaves out the spec of a pod that is only counted.
+// decode decodes a listed pod. Unless all is set, it may skip the spec of a pod that is only counted.
 func (n *counting) decode(l listed, all bool) (*corev1.Pod, error) {
 	if !all {
 		pod, whole, err := l.podOutline()
@@ -281,7 +281,7 @@ func (c *collector) takeCensus(ctx context.Context, nodes map[string]bool) error
 		c.execInAll(n.chosen, n.wants)
 	}
 	for _, name := range c.earlierNodes() {
-		if !n.on[name] { // it is gone
+		if !n.on[name] { // it no longer runs selected pods
 			continue
 		}
 		if err := n.want.Earlier.CopyNode(name, c.builder); err != nil {

@@ -11,7 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/program"
 )
 
-// maxConfigMaps bounds those that are read for one container.
+// maxConfigMaps limits how many ConfigMaps are read for one container.
 const maxConfigMaps = 16
 
 // readConfigMaps reads, in the background, the ConfigMaps that may configure the selected containers on a node.
@@ -32,7 +32,7 @@ func (c *collector) readConfigMaps(ctx context.Context, node string) {
 	}
 }
 
-// readConfigMap keeps only its settings. One that does not exist is no gap.
+// readConfigMap reads a ConfigMap in the background and keeps only its settings. A missing ConfigMap is not recorded as a gap.
 func (c *collector) readConfigMap(ctx context.Context, name types.NamespacedName) {
 	path := "/api/v1/namespaces/" + url.PathEscape(name.Namespace) + "/" + program.ConfigMaps + "/" + url.PathEscape(name.Name)
 	if segments(name.Namespace, name.Name) != nil || !c.first(path) {

@@ -11,11 +11,11 @@ import (
 // authorizerReason matches the API server's own sentence, the user in it, and the reason that an authorizer added.
 var authorizerReason = regexp.MustCompile(`User "([^"]*)" cannot .*? (?:at the cluster scope|in the namespace "[^"]*"): (.+)`)
 
-// grantable are words of the authorizers that ask for a permission: RBAC, and the IAM of GKE and Azure.
+// grantable are words that mark a denial as a missing permission, in messages of RBAC and of GKE's and Azure's IAM.
 var grantable = []string{"rbac", "permission", "role", "opinion"}
 
-// denial is the gap of a request that was not authorized. Any other authorizer with a reason of its own stands ahead of RBAC,
-// so no role helps.
+// denial returns the gap reason and detail for a Forbidden response. If an authorizer other than RBAC or IAM gave a reason, the
+// detail says that no role helps, because such an authorizer runs before RBAC.
 func denial(message, right string) (reason, detail string) {
 	m := authorizerReason.FindStringSubmatch(message)
 	if m == nil {
@@ -29,7 +29,7 @@ func denial(message, right string) (reason, detail string) {
 	if !strings.Contains(lower, "[denied by") && slices.ContainsFunc(grantable, func(word string) bool { return strings.Contains(lower, word) }) {
 		return snapshot.ReasonForbidden, "needs " + right
 	}
-	// To rules, a list that is Refused was not requested, and is no gap.
+	// Rules treat a list with ReasonRefused as not requested rather than missing, so it is used only for the kubelet proxy.
 	reason = snapshot.ReasonForbidden
 	if right == proxyRight {
 		reason = snapshot.ReasonRefused

@@ -110,7 +110,7 @@ func (c *collector) dra(ctx context.Context, nodes map[string]nodeObject) {
 	c.work.Wait()
 }
 
-// mentionsDRA saves decoding the pods of a whole cluster.
+// mentionsDRA is a cheap text check that avoids decoding every pod in the cluster.
 func mentionsDRA(pod []byte) bool {
 	return bytes.Contains(pod, []byte("esourceClaim")) || bytes.Contains(pod, []byte("/cdi"))
 }
@@ -123,7 +123,7 @@ func (c *collector) resourceClaim(ctx context.Context, name types.NamespacedName
 	if err == nil {
 		err = c.keepAsked(resourceClaims, name, data)
 	}
-	// The server names an object that does not exist, but not if it does not serve the API.
+	// A 404 names the object if the object is missing, but not if the API itself is not served.
 	if hasStatus(err, http.StatusNotFound) && strings.Contains(err.Error(), `"`+name.Name+`"`) {
 		c.builder.Gap(snapshot.Gap{Path: path.Join("cluster", resourceClaims, name.Namespace, name.Name), Reason: snapshot.ReasonNotFound, Detail: "no such ResourceClaim"})
 		return
@@ -144,7 +144,7 @@ func (c *collector) draGap(resource string, err error, permission string) {
 // topologyAttributes locate a device. Drivers qualify them with their own domain.
 var topologyAttributes = []string{"numaNode", "numaNodeID", "numa", "cpuID"}
 
-// redactAttributes keeps those of a device in a ResourceSlice, and only their numbers.
+// redactAttributes keeps only the integer topology attributes of a device in a ResourceSlice.
 func redactAttributes(value any) any {
 	attributes, _ := value.(map[string]any)
 	maps.DeleteFunc(attributes, func(key string, value any) bool {

@@ -13,8 +13,8 @@ import (
 	"k8s.io/apimachinery/pkg/fields"
 )
 
-// unknownNamespace is an error if the pods of a namespace were asked for that does not exist. Listing them succeeds, so a typo would be
-// an all-clear. A namespace that may not be read is taken to exist.
+// unknownNamespace returns an error if the selected namespace does not exist. Listing its pods succeeds anyway, so a typo would look
+// like a healthy result. A namespace that the user cannot read is assumed to exist.
 func (c *collector) unknownNamespace(ctx context.Context, want Request) error {
 	selection := want.Select
 	if want.Census != nil {
@@ -55,7 +55,7 @@ func notANamespace(name string, err error) error {
 	return nil
 }
 
-// has reports whether an object of a list exists and may be read.
+// has reports whether the named object exists under a list path and the user can read it.
 func (c *Client) has(ctx context.Context, list, name string) bool {
 	if segments(name) != nil {
 		return false
@@ -64,7 +64,7 @@ func (c *Client) has(ctx context.Context, list, name string) bool {
 	return err == nil
 }
 
-// namespacesWith are those that have an object of this name, as far as the user may read the list of all namespaces.
+// namespacesWith returns up to three namespaces that have an object of this name, or none if the cluster-wide list is denied.
 func (c *Client) namespacesWith(ctx context.Context, list, name string) (namespaces []string) {
 	const maxNamespaces = 3
 	query := url.Values{"fieldSelector": {fields.OneTermEqualSelector("metadata.name", name).String()}, "resourceVersion": {"0"}}

@@ -12,7 +12,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// gap records why a file is missing. With the permission that its request needed, it is also a failed read, which makes a report incomplete.
+// gap records why a file is missing. If right names the RBAC permission of the request, the gap can also count as a failed read,
+// which makes a report incomplete.
 func (c *collector) gap(path string, err error, right string) {
 	c.builder.FailedRead(gapOf(path, err, right))
 }

@@ -8,8 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// events reads those about one object. Events about nodes are in the namespace
-// default.
+// events reads the events of one object. Node events are in the default namespace.
 func (c *collector) events(ctx context.Context, namespace, kind, name string) {
 	query := url.Values{"fieldSelector": {fields.Set{"involvedObject.kind": kind, "involvedObject.name": name}.AsSelector().String()}}
 	switch err := c.list(ctx, "events", "/api/v1/namespaces/"+url.PathEscape(namespace)+"/events", query, own); {
@@ -26,7 +25,7 @@ func (c *collector) podEvents(ctx context.Context, name types.NamespacedName) {
 	c.followEvents(ctx, name)
 }
 
-// eventsOnce reads a pod's events, or waits for the read that is under way.
+// eventsOnce reads a pod's events once per run. Concurrent callers wait for that read.
 func (c *collector) eventsOnce(ctx context.Context, name types.NamespacedName) {
 	if segments(name.Namespace, name.Name) == nil {
 		read, _ := c.asked.LoadOrStore("events of "+name.String(), sharedRead(func() bool {

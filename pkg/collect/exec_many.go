@@ -16,8 +16,8 @@ import (
 // maxExecPods bounds the pods in whose containers a table or a scan runs a command.
 const maxExecPods = 100
 
-// execInAll makes the wanted running pods on some nodes the subjects of --access=exec, in the order of the nodes. A node is read whole or
-// not at all, unless it is the first.
+// execInAll selects the wanted running pods for --access=exec, node by node, up to maxExecPods. A node whose pods do not all fit is
+// skipped, except the first, which is read in part.
 func (c *collector) execInAll(nodes []string, wanted func(*corev1.Pod) bool) {
 	on := map[string][]types.NamespacedName{}
 	c.mu.Lock()

@@ -17,7 +17,7 @@ func (c *collector) finish() error {
 		if err := c.builder.Add("cluster/"+resource+".json", listOf(items)); err != nil {
 			return err
 		}
-		if _, known := c.complete[resource]; !known { // else all is there, or a gap says why not
+		if _, known := c.complete[resource]; !known { // otherwise the list is complete, or already has a gap
 			c.builder.Gap(snapshot.Gap{Path: "cluster/" + resource + ".json", Reason: snapshot.ReasonRefused, Detail: "only the objects related to the selected pods and nodes"})
 		}
 	}

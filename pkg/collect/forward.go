@@ -22,7 +22,7 @@ import (
 // forwardFunc opens a port-forward connection to a pod.
 type forwardFunc func(pod types.NamespacedName) (httpstream.Connection, error)
 
-// AllowForward lets the client reach ports of pods as kubectl port-forward does, over WebSockets or else SPDY, without a port of this machine.
+// AllowForward lets the client reach pod ports as kubectl port-forward does, over WebSockets or else SPDY. It opens no local port.
 func (c *Client) AllowForward(config *rest.Config) {
 	c.forward = func(pod types.NamespacedName) (httpstream.Connection, error) {
 		u := c.base
@@ -43,7 +43,7 @@ func (c *Client) AllowForward(config *rest.Config) {
 	}
 }
 
-// forwarded makes connections to one port of a pod, over a shared port-forward.
+// forwarded dials connections to one port of a pod over a shared port-forward.
 type forwarded struct {
 	open func() (httpstream.Connection, error)
 	port int
@@ -106,7 +106,7 @@ func (f *forwarded) connect() (net.Conn, error) {
 	return conn, nil
 }
 
-// close ends all of them.
+// close closes the port-forward, and with it every dialed connection.
 func (f *forwarded) close() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -115,7 +115,7 @@ func (f *forwarded) close() {
 	}
 }
 
-// forwardedConn is a stream as a connection.
+// forwardedConn adapts a port-forward stream to net.Conn.
 type forwardedConn struct {
 	httpstream.Stream
 	remove func()

@@ -40,13 +40,13 @@ type History struct {
 	// evidence may have expired, and a missing server is not reported.
 	Since time.Duration
 	Until time.Time
-	// Server is the one to query; nil discovers one in the cluster.
+	// Server is the server to query; nil discovers one in the cluster.
 	Server *history.Server
-	// Match are further matchers of series, such as cluster="prod".
+	// Match are extra label matchers, such as cluster="prod".
 	Match []string
 	// NodePools is true if the question is about an autoscaler's metrics, so that Used and Lost are called for them.
 	NodePools bool
-	// Peaks asks for the peak usage of all Deployments and StatefulSets too, by which a plan lowers requests.
+	// Peaks also requests the peak usage of all Deployments and StatefulSets, which a plan uses to lower requests.
 	Peaks bool
 	// Used is called with the server that answered, and Lost with the reason for missing history. Both may be nil.
 	Used func(server string)
@@ -112,7 +112,7 @@ func (c *collector) history(ctx context.Context, want Request, chosen []selected
 	}
 }
 
-// request names the read in a gap. History that the user did not ask for is no failed read.
+// request names the read for a FailedRead. It is "" without --since, so that implicit history does not count as a failed read.
 func (h *History) request() string {
 	if h.Since == 0 {
 		return ""
@@ -181,7 +181,7 @@ func (c *collector) historySubjects(want Request, chosen []selectedPod, uids map
 		switch {
 		case ref.IsPod():
 			names[ref.Namespace] = append(names[ref.Namespace], prometheus.Named(ref.Name))
-		case ref.Kind.IsCustom(): // how it names its pods is not known
+		case ref.Kind.IsCustom(): // its pod naming scheme is unknown
 			byName = true
 		default:
 			names[ref.Namespace] = append(names[ref.Namespace], workload.PodNames(ref))

@@ -17,7 +17,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/collect/history"
 )
 
-// forwardTo reads from a pod behind a service by a port-forward, which ends with it.
+// forwardTo opens a port-forward to a running pod of the Service, calls read, and closes the port-forward.
 func (c *Client) forwardTo(ctx context.Context, service history.Service, read func(history.Server) error) error {
 	if c.forward == nil || len(service.Selector) == 0 {
 		return &noProxyError{service.Namespace}
@@ -48,7 +48,7 @@ func (c *Client) forwardTo(ctx context.Context, service history.Service, read fu
 	return err
 }
 
-// targetPort is the pod's port behind that of a service.
+// targetPort resolves a Service port to the pod's port number.
 func targetPort(pod *corev1.Pod, port corev1.ServicePort) int {
 	if port.TargetPort.Type == intstr.String {
 		for _, k := range pod.Spec.Containers {

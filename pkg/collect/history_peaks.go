@@ -12,8 +12,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// peakSubjects are all pods of the namespaces in which a Deployment or StatefulSet runs. It adds the UIDs of a few of each, which
-// are enough to select the cluster.
+// peakSubjects selects all pods of the namespaces in which a Deployment or StatefulSet runs. It adds a few pod UIDs per namespace to
+// uids, which is enough to identify the cluster.
 func (c *collector) peakSubjects(match []string, uids map[types.UID]bool) (out []prometheus.Subject) {
 	const few = 3
 	c.mu.Lock()

@@ -10,7 +10,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/collect/history"
 )
 
-// withRequestPolicy repeats the requests to a server that is not reached through the API server, as those to the API server are.
+// withRequestPolicy applies the API server retry policy to a history server that is not reached through the API server's proxy.
 func (c *Client) withRequestPolicy(server history.Server) history.Server {
 	get := server.Get
 	server.Get = func(ctx context.Context, path string, query url.Values) ([]byte, error) {
@@ -28,7 +28,7 @@ func (c *Client) withRequestPolicy(server history.Server) history.Server {
 	return server
 }
 
-// isOverloaded reports whether a history server, or a proxy before it, could not take a query now.
+// isOverloaded reports whether a history server, or a proxy in front of it, is rate limiting or temporarily unavailable.
 func isOverloaded(err error) bool {
 	var status *history.StatusError
 	return errors.As(err, &status) && (status.Code == http.StatusTooManyRequests || isUnavailable(status.Code))

@@ -23,7 +23,7 @@ func (c *Client) LogIn(config *rest.Config) error {
 	return resp.Body.Close()
 }
 
-// unsent answers a request without a network.
+// unsent is a RoundTripper that returns 204 without sending the request.
 type unsent struct{}
 
 func (unsent) RoundTrip(req *http.Request) (*http.Response, error) {

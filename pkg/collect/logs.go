@@ -21,7 +21,7 @@ const (
 	maxLogBytes = 512 << 10
 )
 
-// logTails are tried in turn, because limitBytes cuts off the newest lines.
+// logTails are the tailLines values, tried in turn until the log fits, because limitBytes cuts off the newest lines.
 var logTails = []int{1000, 100, 10}
 
 var errLogGone = errors.New("the kubelet no longer has this log")
@@ -48,9 +48,9 @@ func (c *collector) readLogs(ctx context.Context, node string, kubeletErr error)
 	}
 }
 
-// readLog keeps only the signatures. No text of the response reaches the snapshot, not even that of an error.
+// readLog reads a container's log and stores only the matched signatures. No response text reaches the snapshot, even on an error.
 func (c *collector) readLog(ctx context.Context, pod *corev1.Pod, s corev1.ContainerStatus, previous bool) {
-	c.nodes.programs.logSlot <- struct{}{} // those that hold one end with ctx
+	c.nodes.programs.logSlot <- struct{}{} // cannot block forever: slot holders end with ctx
 	defer func() { <-c.nodes.programs.logSlot }()
 	file := program.LogFile(pod.Namespace, pod.Name, s.Name, previous)
 	log, err := c.client.scanLog(ctx, pod, s.Name, previous)
@@ -82,7 +82,7 @@ func (c *Client) scanLog(ctx context.Context, pod *corev1.Pod, container string,
 		if err != nil {
 			return log, err
 		}
-		// The kubelet answers 200 with this in place of the log. A line of a log would begin with its timestamp.
+		// The kubelet returns these errors with status 200 in place of the log. A real log line would begin with a timestamp.
 		if bytes.HasPrefix(text, []byte("unable to retrieve container logs")) || bytes.HasPrefix(text, []byte("failed to try resolving symlinks")) {
 			return log, errLogGone
 		}
@@ -109,7 +109,7 @@ func (c *Client) getText(ctx context.Context, path string, query url.Values, lim
 	})
 }
 
-// redactLog returns what may be passed on of a file in the logs folder, nil for nothing.
+// redactLog re-encodes a stored log scan for sharing. It returns nil if the scan is invalid or its namespace was not selected.
 func redactLog(name string, data []byte, asked func(namespace string) bool) []byte {
 	namespace, _, _ := strings.Cut(strings.TrimPrefix(name, program.LogsFolder+"/"), "/")
 	log, err := program.ParseLog(data)

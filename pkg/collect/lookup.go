@@ -11,7 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// LacksPod reports whether the API server says that a pod does not exist. A request that fails says nothing.
+// LacksPod reports whether the API server returns 404 for a pod. Any other failure yields false.
 func LacksPod(ctx context.Context, client *Client, namespace, name string) bool {
 	if segments(namespace, name) != nil {
 		return false
@@ -20,7 +20,8 @@ func LacksPod(ctx context.Context, client *Client, namespace, name string) bool 
 	return hasStatus(err, http.StatusNotFound)
 }
 
-// ExistingWorkloads returns those of the candidates that exist and may be read. One without a namespace is looked for in all namespaces.
+// ExistingWorkloads returns the candidates that exist and that the user can read. A candidate without a namespace is searched for in
+// all namespaces.
 func ExistingWorkloads(ctx context.Context, client *Client, candidates []workload.Ref) (existing []workload.Ref) {
 	exists := make([]bool, len(candidates))
 	var all sync.WaitGroup

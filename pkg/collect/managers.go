@@ -16,14 +16,14 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/values"
 )
 
-// maxManagerDepth bounds the chain from a pod to an operator's resources and on to their Application and what applies that.
+// maxManagerDepth limits the chain from a pod through an operator's resources to their Application and whatever applies it.
 const maxManagerDepth = 6
 
 // argoNamespaces are where Argo CD is usually installed. They are tried if Applications cannot be listed in all namespaces.
 var argoNamespaces = []string{"argocd", "openshift-gitops"}
 
-// managersOf reads in the background the custom resources that an object is generated from, and keeps their outlines. One that cannot
-// be read is no gap of the report: it matters only to a fix, which says so.
+// managersOf reads, in the background, the custom resources that generate an object, and keeps their outlines. A failed read is not
+// a gap in the report: only a fix needs them, and the fix reports it.
 func (c *collector) managersOf(ctx context.Context, object *metav1.ObjectMeta, depth int) {
 	if c.objectsOnly || depth == maxManagerDepth {
 		return
@@ -124,11 +124,11 @@ func (c *collector) getJSON(ctx context.Context, path string, query url.Values, 
 	return err
 }
 
-// redactValues drops from a stored outline whatever is not a part of one.
+// redactValues re-encodes stored manager outlines, which drops all unknown fields.
 func redactValues(data []byte) []byte {
 	sources, err := values.Decode(data)
 	if err != nil {
-		return []byte("{}\n") // as unreadable as it was
+		return []byte("{}\n") // stays unreadable, like the input
 	}
 	return values.Encode(sources)
 }

@@ -30,7 +30,7 @@ func groupPath(resource string) string {
 	return "/api/v1/"
 }
 
-// namespace reads in the background what a fix for a pod in the namespace is checked against.
+// namespace reads, in the background, the RBAC permissions and policies that a fix in the namespace is checked against.
 func (c *collector) namespace(ctx context.Context, name string) {
 	if c.objectsOnly {
 		return
@@ -44,7 +44,8 @@ func (c *collector) namespace(ctx context.Context, name string) {
 // policy lists a resource in one namespace, in the background.
 func (c *collector) policy(ctx context.Context, resource, namespace string) {
 	path := groupPath(resource) + "namespaces/" + url.PathEscape(namespace) + "/" + resource
-	// Not wasListed: the scale-down part lists HPAs at the same time, and its list may be forbidden where this one is not.
+	// wasListed would be wrong here: the scale-down collector lists HPAs concurrently, and RBAC may deny that list but allow this
+	// one.
 	if _, inAll := c.asked.Load(groupPath(resource) + resource); inAll || segments(namespace) != nil || !c.first(path) {
 		return
 	}
@@ -57,7 +58,7 @@ func (c *collector) policy(ctx context.Context, resource, namespace string) {
 	})
 }
 
-// allPolicies lists them in all namespaces at once. If that fails, policy tries each namespace that matters.
+// allPolicies lists each policy resource cluster-wide. If that fails, policy lists it in each relevant namespace.
 func (c *collector) allPolicies(ctx context.Context) {
 	var reading sync.WaitGroup
 	for _, resource := range policies {
@@ -71,8 +72,8 @@ func (c *collector) allPolicies(ctx context.Context) {
 	reading.Wait()
 }
 
-// permissions records in the background what the user may do in a namespace, cluster-wide rules included. The API server
-// stores nothing for the review. Without an answer no fix is said to be forbidden, so a failure is no gap.
+// permissions records, in the background, the user's RBAC rules in a namespace, including cluster-wide ones. The API server does not
+// persist the review. A failure is not a gap: it only means that no fix is marked as forbidden.
 func (c *collector) permissions(ctx context.Context, namespace string) {
 	if segments(namespace) != nil || !c.first(rulesReviews+"/"+namespace) {
 		return
@@ -93,7 +94,7 @@ func (c *collector) permissions(ctx context.Context, namespace string) {
 	})
 }
 
-// sortedRules drops duplicates and fixes the order, which the API server takes from a cache.
+// sortedRules deduplicates and sorts the rules, because the API server returns them in cache order.
 func sortedRules(rules []authorizationv1.ResourceRule) []authorizationv1.ResourceRule {
 	byText := make(map[string]authorizationv1.ResourceRule, len(rules))
 	for _, rule := range rules {

@@ -11,7 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// podControllers are the kinds that Cluster Autoscaler looks up beside DaemonSets.
+// podControllers are the controller kinds that Cluster Autoscaler looks up, apart from DaemonSets.
 var podControllers = []struct{ kind, resource, path string }{
 	{"ReplicaSet", "replicasets", "/apis/apps/v1/replicasets"},
 	{"StatefulSet", "statefulsets", "/apis/apps/v1/statefulsets"},
@@ -19,7 +19,7 @@ var podControllers = []struct{ kind, resource, path string }{
 	{"ReplicationController", "replicationcontrollers", "/api/v1/replicationcontrollers"},
 }
 
-// forNodeGroups lists the kinds of controllers that pods have, and the devices of DRA. It must follow the list of pods, or a new pod
+// forNodeGroups lists the controller kinds that pods refer to, and the DRA objects. Call it after listing the pods, or a new pod
 // would seem to have lost its controller.
 func (c *collector) forNodeGroups(ctx context.Context) {
 	var part sync.WaitGroup
@@ -41,7 +41,7 @@ func (c *collector) forNodeGroups(ctx context.Context) {
 	}
 }
 
-// mentions reports whether the JSON of any object that was read of a resource contains the text.
+// mentions reports whether the JSON of any collected object of a resource contains the text.
 func (c *collector) mentions(resource, text string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

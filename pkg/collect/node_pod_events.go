@@ -12,7 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/fields"
 )
 
-// maxFailureReasons bounds the lists of events, for each of which the API server reads all events.
+// maxFailureReasons limits the event list requests, one per reason, because each makes the API server read all events.
 const maxFailureReasons = 4
 
 // eventsOfFailedPods reads the events about pods that the kubelets of some nodes rejected or evicted. Controllers delete such
@@ -44,7 +44,7 @@ func (c *collector) eventsOfFailedPods(ctx context.Context, nodes []string) {
 	reading.Wait()
 }
 
-// failureReasons are those of the failed pods on the nodes, and Evicted if one of the nodes met an eviction threshold.
+// failureReasons returns the status reasons of the failed pods on the nodes, plus Evicted if a node met an eviction threshold.
 func (c *collector) failureReasons(nodes []string) []string {
 	if len(nodes) == 0 {
 		return nil
@@ -57,7 +57,7 @@ func (c *collector) failureReasons(nodes []string) []string {
 			Spec   struct{ NodeName string }
 			Status struct{ Phase, Reason string }
 		}
-		// Only pods of the nodes' own lists rank higher, and a cluster has too many others to decode.
+		// Skip pods that come only from the cluster-wide list: there are too many to decode.
 		if it.rank <= ofCluster || json.Unmarshal(it.object, &pod) != nil {
 			continue
 		}

@@ -51,7 +51,7 @@ func (c *Client) removePod(ctx context.Context, pod *corev1.Pod) error {
 	created := pod.UID != ""
 	absent := 0
 	var last error
-	var answered time.Time // first
+	var answered time.Time // of the API server's first response
 	if created {
 		last = cmp.Or(c.deletePod(ctx, pod, pod.UID), errStillTerminating)
 	}

@@ -18,14 +18,14 @@ import (
 const (
 	// recordInterval gives a run of two seconds ten samples.
 	recordInterval = 200 * time.Millisecond
-	// overlap is how long before its renewal a recording debug pod gets a successor, so that no run falls between the two.
+	// overlap is how long before its renewal a recording debug pod's replacement starts, so that no container run is missed.
 	overlap = 30 * time.Second
 	// recorderStart is how long a recording debug pod may take to start.
 	recorderStart = time.Minute
 )
 
-// Record samples the containers of these pods in the background, for [TopRequest.Runs], until it is called with others. The node of a
-// pod that has ended keeps its debug pod, because the next pod may start there. Call it every few seconds: it also renews the debug
+// Record samples the containers of these pods in the background, for [TopRequest.Runs], until it is called with other pods. The node
+// of a terminated pod keeps its debug pod, because the next pod may start there. Call it every few seconds: it also renews the debug
 // pods. It returns the nodes that are not recorded, with the reason.
 func (t *Top) Record(pods []corev1.Pod) map[string]error {
 	failed, uids := map[string]error{}, map[string][]string{}
@@ -69,7 +69,8 @@ func (t *Top) RecorderIsStarting() bool {
 
 var errNoRecorder = errors.New("it needs --access=node")
 
-// record sets the pods to record, and keeps a debug pod running. It does not wait for one. n is nil for a node over the bound.
+// record sets the pods to record and keeps a debug pod running, without waiting for it to start. n is nil for a node beyond the
+// limit on debug pods.
 func (n *nodeStream) record(pods []string) error {
 	if n == nil {
 		return errMostPods
@@ -89,7 +90,7 @@ func (n *nodeStream) record(pods []string) error {
 	case n.next != nil && closed(n.next.ready) && !closed(n.next.ended):
 		n.pod.cancel()
 		n.pod, n.next = n.next, nil
-	case n.pod.age() > renewal: // the node has no room for two
+	case n.pod.age() > renewal: // the node has no capacity for a second debug pod
 		n.renew(recorderStart)
 	case n.pod.age() > renewal-overlap && n.next == nil && n.pods.Via == (nodepod.Via{}):
 		n.next = n.open(overlap, nil)
@@ -110,16 +111,17 @@ func closed(c <-chan struct{}) bool {
 type nodeRecorder struct {
 	into *runs.Recorder
 	node string
-	// pods were asked for in the last sample, which showed seen.
+	// pods are the UIDs requested in the last sample, and seen is what that sample showed.
 	pods []string
 	seen runs.Seen
-	// tasks were counted when processes were last searched, at found. read is when they were last read.
+	// found is the time of the last process search, and tasks the task count then. read is when processes were last read.
 	tasks       uint64
 	found, read time.Time
 	processes   int
 }
 
-// detail decides what the next sample reads. Processes change most at a start, and searching them costs most.
+// detail decides what the next sample reads. Searching for processes is the most expensive step, so it is frequent only just after a
+// start, when they change most.
 func (r *nodeRecorder) detail(pods []string, now time.Time) reader.Detail {
 	const longestPause, processesPerInterval = 5 * time.Second, 32
 	changed := !slices.Equal(pods, r.pods)
@@ -134,7 +136,7 @@ func (r *nodeRecorder) detail(pods []string, now time.Time) reader.Detail {
 	}
 }
 
-// sample takes one, if there are pods to record.
+// sample takes one sample and adds it to the recorder, unless there are no pods to record.
 func (r *nodeRecorder) sample(ctx context.Context, samples *reader.Samples, pods []string) error {
 	if len(pods) == 0 {
 		return nil
@@ -167,7 +169,7 @@ func (r *nodeRecorder) sample(ctx context.Context, samples *reader.Samples, pods
 
 func isStatus(file string) bool { return path.Base(file) == "status" }
 
-// redactRuns returns what may be passed on of a record, nil for nothing.
+// redactRuns keeps only the runs in selected namespaces. It returns nil if the record is invalid.
 func redactRuns(data []byte, asked func(namespace string) bool) []byte {
 	record, err := runs.Parse(data)
 	if err != nil {

@@ -21,7 +21,7 @@ import (
 type nodeCapacity struct {
 	room   *nodepod.Room // nil: not known
 	agents nodepod.Agents
-	// kubelet is the root directory of the kubelet, "" where nothing is known of the node.
+	// kubelet is the kubelet's root directory, or "" if the node or its pods could not be read.
 	kubelet string
 	// devices is set if the node may have a device plugin.
 	devices  bool
@@ -71,7 +71,7 @@ func (p *nodePods) look(ctx context.Context, node string) nodeCapacity {
 	return found
 }
 
-// podsOf reads those pods of a list that are on a node.
+// podsOf calls take for each pod under a list path that is scheduled to the node.
 func (c *Client) podsOf(ctx context.Context, path, node string, take func(*corev1.Pod)) error {
 	query := url.Values{"fieldSelector": {fields.OneTermEqualSelector("spec.nodeName", node).String()}, "resourceVersion": {"0"}}
 	return c.each(ctx, path, query, wholeObjects, func(l listed) error {

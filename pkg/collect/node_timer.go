@@ -25,7 +25,8 @@ func (c *collector) sparesTimer(name string) bool {
 	return true
 }
 
-// isSymptom: the kubelet's other conditions are True for a problem. Node monitoring agents add some that are True for health.
+// isSymptom reports whether a kubelet condition shows a problem. Other conditions are ignored, because node monitoring agents add
+// some that are True for a healthy node.
 func isSymptom(c corev1.NodeCondition) bool {
 	switch c.Type {
 	case corev1.NodeReady:

@@ -13,8 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/collect/reader"
 )
 
-// viaPod is the pod on a node that --via names, with the containers that see the
-// node's files.
+// viaPod returns the running pod that --via selects on a node, and its containers that mount the node's files.
 func (c *Client) viaPod(ctx context.Context, node string, via nodepod.Via) (*corev1.Pod, []nodepod.View, error) {
 	path := "/api/v1/pods"
 	if via.Namespace != "" {
@@ -39,7 +38,7 @@ func (c *Client) viaPod(ctx context.Context, node string, via nodepod.Via) (*cor
 	case len(found) > 1 && found[0].Namespace != found[1].Namespace:
 		return nil, nil, fmt.Errorf("--via=%s exists in namespaces %s and %s: specify one", via, found[0].Namespace, found[1].Namespace)
 	}
-	pod := found[len(found)-1] // of a DaemonSet that replaces its pods, there may be two
+	pod := found[len(found)-1] // a DaemonSet may have two during a rollout
 	if err := segments(pod.Namespace, pod.Name); err != nil {
 		return nil, nil, err
 	}
@@ -59,7 +58,7 @@ func (p *nodePods) through(ctx context.Context, node string, use func(place) err
 	if denied := p.client.denied(ctx, pod.Namespace, nodepod.ExecRights); len(denied) > 0 {
 		return &deniedError{denied, pod.Namespace}
 	}
-	found, _ := p.client.room(ctx, node) // else the kubelet's directory is taken for the usual one
+	found, _ := p.client.room(ctx, node) // on failure, the default kubelet directory is assumed
 	for _, view := range views {
 		err = use(place{namespace: pod.Namespace, pod: pod.Name, container: view.Container, root: view.Root, kubelet: nodepod.Kubelet{Dir: found.kubelet, Devices: found.devices}})
 		if !errors.Is(err, errNoShell) {
@@ -81,7 +80,7 @@ func (at place) reader(o reader.Options) reader.Options {
 	return o
 }
 
-// agents are the DaemonSets whose pods see the files of their nodes.
+// agents returns, as --via values, the DaemonSets whose pods mount their node's files.
 func (c *Client) agents(ctx context.Context) []string {
 	var names []string
 	_ = c.each(ctx, "/apis/apps/v1/daemonsets", nil, wholeObjects, func(l listed) error {

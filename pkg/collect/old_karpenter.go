@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// karpenterGroup is asked for its versions where the newest is not served: a Karpenter before 1.0 has v1beta1, and one before 0.32 has
-// Provisioners in place of NodePools.
+// karpenterGroup is the discovery path, read if v1 is not served: Karpenter before 1.0 has v1beta1, and before 0.32 it has
+// Provisioners instead of NodePools.
 const karpenterGroup = "/apis/karpenter.sh"
 
 const (
@@ -41,7 +41,7 @@ func (c *collector) pools(ctx context.Context) (version string, err error) {
 	return version, err
 }
 
-// karpenterVersions are those that the API server serves of Karpenter's objects, each with a blank after it.
+// karpenterVersions returns the served group versions of karpenter.sh, each followed by a space.
 func (c *collector) karpenterVersions(ctx context.Context) (string, error) {
 	data, err := c.client.get(ctx, karpenterGroup, nil)
 	var group struct {

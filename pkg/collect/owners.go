@@ -27,8 +27,9 @@ func (c *collector) owners(ctx context.Context, pod *metav1.ObjectMeta) {
 
 const vpas = "verticalpodautoscalers"
 
-// vpaOf lists in the background the VerticalPodAutoscalers of a pod's namespace. A cluster without them denies that to most users,
-// so a denial is a gap only for a pod that one has updated. That one is then requested by name, which needs only get.
+// vpaOf lists, in the background, the VerticalPodAutoscalers of a pod's namespace. In a cluster without VPA, RBAC denies that to
+// most users, so a denial is a gap only if a VPA has updated the pod. If the list fails, that VPA is fetched by name, which needs
+// only get.
 func (c *collector) vpaOf(ctx context.Context, pod *metav1.ObjectMeta) {
 	name, _ := workload.VPAUpdates(pod)
 	updated := name != "" || pod.Annotations["vpaInPlaceUpdated"] != ""
@@ -65,7 +66,7 @@ func (c *collector) controllerOf(ctx context.Context, object *metav1.ObjectMeta)
 	}
 }
 
-// owner reads one workload in the background, then its own controller. One that was deleted is no gap.
+// owner reads one workload in the background, then its controller. A deleted workload is not recorded as a gap.
 func (c *collector) owner(ctx context.Context, ref workload.Ref) {
 	path := resourcePath(ref.Kind, ref.Namespace) + "/" + url.PathEscape(ref.Name)
 	if segments(ref.Namespace, ref.Name) != nil || !c.first(path) {
@@ -120,7 +121,7 @@ func sharedRead[T any](read func() T) func() T {
 	}
 }
 
-// first reports whether this run asks for something for the first time.
+// first reports whether this is the run's first call with this key, so that each read happens once.
 func (c *collector) first(what string) bool {
 	_, asked := c.asked.LoadOrStore(what, true)
 	return !asked

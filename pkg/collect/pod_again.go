@@ -9,8 +9,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// readPodsAgain replaces the pods that were asked for on a node with their present state. Reading the node's files takes seconds, in
-// which a container can be killed. If a pod is gone, replaced or cannot be read, its first reading stands.
+// readPodsAgain refreshes the selected pods on a node, because a container can be killed in the seconds that it takes to read the
+// node's files. If a pod is deleted, recreated or unreadable, the first copy is kept.
 func (c *collector) readPodsAgain(ctx context.Context, node string) {
 	var each sync.WaitGroup
 	for _, name := range c.nodes.subjects.on(node) {
@@ -24,7 +24,7 @@ func (c *collector) readPodsAgain(ctx context.Context, node string) {
 	each.Wait()
 }
 
-// replacePod keeps a newer reading of a pod, and reports whether its status has changed.
+// replacePod stores a newer copy of a pod if it has the same UID and a different status, and reports whether it did.
 func (c *collector) replacePod(name types.NamespacedName, data []byte) bool {
 	object, key, err := redact(data, "pods", own)
 	if err != nil || key != name.String() {

@@ -20,11 +20,11 @@ import (
 
 const (
 	metricsAPI = "/apis/metrics.k8s.io/v1beta1"
-	// maxMetricsLists is how many namespaces are listed one by one, unless RBAC denies the list of all.
+	// maxMetricsLists is the largest number of namespaces that are listed one by one. Above it, a cluster-wide list is tried first.
 	maxMetricsLists = 20
 )
 
-// usageOfUnmeasured reads from the Metrics API the usage of the pods asked for whose node reported none.
+// usageOfUnmeasured falls back to the Metrics API for the selected pods whose node reported no usage.
 func (c *collector) usageOfUnmeasured(ctx context.Context) {
 	var wanted []types.NamespacedName
 	for node := range c.unmeasured {
@@ -43,7 +43,7 @@ func (c *collector) usageOfUnmeasured(ctx context.Context) {
 	c.podMetrics(ctx, wanted)
 }
 
-// podMetrics keeps the usage of some pods, each requested once in a run. The built-in view role allows that.
+// podMetrics reads the pods' usage from the Metrics API, once per pod and run. The built-in view role allows that.
 func (c *collector) podMetrics(ctx context.Context, pods []types.NamespacedName) {
 	ctx, cancel := context.WithTimeout(ctx, kubeletTimeout) // metrics-server may be down
 	defer cancel()

@@ -14,8 +14,8 @@ const (
 	fieldNodeName      = 10 // of the spec
 )
 
-// podOutline decodes a pod's metadata, node and status. The rest of the spec and the managed fields are most of a pod, and a scan
-// needs them of few. Whole reports that nothing was left out.
+// podOutline decodes only a pod's metadata, node name and status. The rest of the spec and managedFields are most of a pod's size,
+// and a scan rarely needs them. whole is true if nothing was skipped.
 func (l listed) podOutline() (pod *corev1.Pod, whole bool, err error) {
 	pod = &corev1.Pod{}
 	if !l.protobuf {
@@ -40,7 +40,7 @@ func (l listed) podOutline() (pod *corev1.Pod, whole bool, err error) {
 	return pod, false, err
 }
 
-// before cuts a message at a field. The API server writes fields in the order of their numbers.
+// before returns the part of a protobuf message that precedes a field. The API server writes fields in numeric order.
 func before(message []byte, field protowire.Number) []byte {
 	for rest := message; len(rest) > 0; {
 		number, _, n := protowire.ConsumeField(rest)

@@ -17,12 +17,12 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/program"
 )
 
-// threadPause is how long the threads of a container that is short of CPU are watched if its node is sampled only once.
+// threadPause is the time between two readings of a CPU-starved container's threads, if its node is sampled only once.
 const threadPause = 2 * time.Second
 
-// programAccess is what one run reads of the programs in the containers asked about.
+// programAccess configures what a run reads about the processes in the selected containers.
 type programAccess struct {
-	// asked is false for a scan or a table, which ask about no container in particular.
+	// asked is false for a scan or a table, which select no specific container.
 	asked     bool
 	inspect   bool
 	container string // "" for all
@@ -42,7 +42,7 @@ func (a *programAccess) covers(container string) bool {
 	return a.asked && (a.container == "" || a.container == container)
 }
 
-// statuses returns those of a pod's containers that were asked about.
+// statuses returns the statuses of a pod's selected containers.
 func (a *programAccess) statuses(pod *corev1.Pod) []corev1.ContainerStatus {
 	return slices.DeleteFunc(slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses), func(s corev1.ContainerStatus) bool { return !a.covers(s.Name) })
 }
@@ -55,7 +55,7 @@ func (a *programAccess) options(node string, ids []string) reader.Programs {
 	return p
 }
 
-// askedPods decodes the pods that were asked about on a node.
+// askedPods decodes the selected pods on a node.
 func (c *collector) askedPods(node string) []*corev1.Pod {
 	if !c.nodes.programs.asked {
 		return nil
@@ -72,7 +72,7 @@ func (c *collector) askedPods(node string) []*corev1.Pod {
 	return pods
 }
 
-// programsOn selects the containers asked about on a node, and a running replica for each of them that is down.
+// programsOn selects the containers to inspect on a node. For a crashed container it selects a running replica on that node.
 func (c *collector) programsOn(node string) reader.Programs {
 	a := c.nodes.programs
 	var ids []string
@@ -144,7 +144,7 @@ func (c *collector) programsIn(node string, t target, alone bool) reader.Program
 	return p
 }
 
-// keepProcesses stores what was read of /proc inside a container apart from the node's /proc, whose PIDs differ.
+// keepProcesses stores the /proc files read inside a container separately from the node's /proc, because their PIDs differ.
 func (c *collector) keepProcesses(root string, t target, files []reader.File) {
 	for _, f := range files {
 		at := path.Join(root, program.ContainerFolder(t.id), f.Path)

@@ -13,28 +13,28 @@ import (
 	utilnet "k8s.io/apimachinery/pkg/util/net"
 )
 
-// This file decides when a request is repeated, and how long a read may stay silent.
+// This file defines when a request is retried, and how long a read may go without a response.
 
 const (
-	// attempts are those of one request, the first included.
+	// attempts is the maximum number of tries per request, including the first.
 	attempts = 4
-	// invitedAttempts apply instead while the server answers with Retry-After. kubectl makes as many.
+	// invitedAttempts replaces attempts while the server sends Retry-After. kubectl makes as many tries.
 	invitedAttempts = 11
 	// firstBackoff triples with each retry. It is short, because a kubelet that is down fails all attempts.
 	firstBackoff = 25 * time.Millisecond
 	// maxWait bounds a Retry-After.
 	maxWait = 5 * time.Second
-	// minHedge is the least time without a response after which a request that changes nothing is sent a second time.
+	// minHedge is the minimum wait for a response before a read-only request is sent a second time.
 	minHedge = 2 * time.Second
 	// loginPause is how long no read is sent after a failed login, because each would run the credential plugin again.
 	loginPause = 10 * time.Second
-	// patienceShare is the part of --timeout for which an optional read may stay silent: 5 s of the default.
+	// patienceShare divides --timeout to give the idle timeout of an optional read: 5 s by default.
 	patienceShare = 6
 )
 
 // readPolicy is how the reads of a context are sent. The zero value waits until the context ends.
 type readPolicy struct {
-	// patience is how long a read may stay silent after subjectRead is closed. A nil channel counts as closed.
+	// patience is the idle timeout of a read, which starts once subjectRead is closed. A nil channel counts as closed.
 	patience    time.Duration
 	subjectRead <-chan struct{}
 	// narrow reads are about a few objects, so more of them run at once.
@@ -56,7 +56,7 @@ func withPolicy(ctx context.Context, change func(*readPolicy)) context.Context {
 	return context.WithValue(ctx, readPolicyKey{}, p)
 }
 
-// optional limits the silence of reads to a share of the time that is left, counted from when subjectRead is closed.
+// optional gives reads an idle timeout of 1/share of the remaining time. The timeout starts once subjectRead is closed.
 func optional(ctx context.Context, share int, subjectRead <-chan struct{}) context.Context {
 	end, ok := ctx.Deadline()
 	if !ok {
@@ -65,17 +65,18 @@ func optional(ctx context.Context, share int, subjectRead <-chan struct{}) conte
 	return withPolicy(ctx, func(p *readPolicy) { p.patience, p.subjectRead = time.Until(end)/time.Duration(share), subjectRead })
 }
 
-// required is for a read without which there is no report. It may take all the time that is left.
+// required removes the idle timeout, for reads without which there is no report.
 func required(ctx context.Context) context.Context {
 	return withPolicy(ctx, func(p *readPolicy) { p.patience = 0 })
 }
 
-// costly is for a query that has a time limit of its own.
+// costly marks a slow query that has its own time limit: it gets no idle timeout and is not hedged.
 func costly(ctx context.Context) context.Context {
 	return withPolicy(ctx, func(p *readPolicy) { p.patience, p.costly = 0, true })
 }
 
-// repeat makes the attempts of a request that changes nothing. An attempt returns the server's Retry-After, or a negative time.
+// repeat runs a request without side effects and retries transient failures. attempt returns the server's Retry-After, or a negative
+// duration if there is none.
 func (c *Client) repeat(ctx context.Context, attempt func() ([]byte, time.Duration, error)) ([]byte, error) {
 	backoff, relogged := firstBackoff, false
 	for n := 1; ; n++ {
@@ -103,12 +104,12 @@ func (c *Client) repeat(ctx context.Context, attempt func() ([]byte, time.Durati
 		select {
 		case <-time.After(min(wait, maxWait)):
 		case <-ctx.Done():
-			return nil, err // says more than that the time is over
+			return nil, err // more informative than the context's error
 		}
 	}
 }
 
-// isPassing reports whether another attempt may succeed at once.
+// isPassing reports whether an error is transient, so that a retry may succeed.
 func isPassing(err error) bool {
 	var server *serverError
 	var status *statusError
@@ -119,7 +120,7 @@ func isUnavailable(code int) bool {
 	return code == http.StatusBadGateway || code == http.StatusServiceUnavailable || code == http.StatusGatewayTimeout
 }
 
-// isDropped reports whether a connection was reset or closed. Windows has an error number of its own for a reset.
+// isDropped reports whether a connection was reset or closed. Windows has its own error number for a reset.
 func isDropped(err error) bool {
 	return utilnet.IsConnectionReset(err) || utilnet.IsProbableEOF(err) || utilnet.IsHTTP2ConnectionLost(err) || errors.Is(err, io.EOF) ||
 		errors.Is(err, io.ErrUnexpectedEOF) || strings.Contains(err.Error(), "forcibly closed")
@@ -157,16 +158,15 @@ func (c *Client) failedLogin() error {
 	return nil
 }
 
-// hedgeDelay is the silence after which a request counts as lost. It grows with the slowest response, so that a slow server gets no
-// additional load.
+// hedgeDelay is how long to wait for a response before a request counts as lost. It grows with the slowest response, so that a slow
+// server gets no additional load.
 func (c *Client) hedgeDelay() time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return max(minHedge, 2*c.slowest)
 }
 
-// limitSilence returns a context that times out when an optional read has received nothing for too long. Each call of heard restarts
-// that time.
+// limitSilence returns a context that is canceled when an optional read has been idle for too long. Calling heard resets the timer.
 func (c *Client) limitSilence(ctx context.Context) (limited context.Context, heard, stop func()) {
 	p := policyOf(ctx)
 	limited, cancel := context.WithCancelCause(ctx)
@@ -199,7 +199,7 @@ func (c *Client) limitSilence(ctx context.Context) (limited context.Context, hea
 	}, stop
 }
 
-// notifyingReader calls heard for every piece of a body.
+// notifyingReader calls heard on every Read.
 type notifyingReader struct {
 	io.Reader
 	heard func()
@@ -210,8 +210,9 @@ func (r notifyingReader) Read(p []byte) (int, error) {
 	return r.Reader.Read(p)
 }
 
-// do sends a request, and with hedge once more if no response begins in time. The first response counts. It ends with the request's
-// context, which a credential plugin ignores. The caller cancels that context when it has read the body.
+// do sends a request. With hedge, it sends a second copy if no response begins in time, and returns the first response. It returns
+// when the request's context ends, even though a credential plugin ignores that context. The caller cancels the context after
+// reading the body.
 func (c *Client) do(req *http.Request, hedge bool) (*http.Response, error) {
 	type result struct {
 		resp *http.Response
@@ -225,7 +226,7 @@ func (c *Client) do(req *http.Request, hedge bool) (*http.Response, error) {
 	start := func() {
 		attempt := req.Clone(req.Context())
 		if req.GetBody != nil {
-			attempt.Body, _ = req.GetBody() // a reader of bytes
+			attempt.Body, _ = req.GetBody() // cannot fail: the body is in memory
 		}
 		go func() {
 			begin := time.Now()

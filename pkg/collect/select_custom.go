@@ -10,7 +10,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// customWorkload reads the pods of a controller of a [workload.Custom] kind. Its own object is not read.
+// customWorkload reads the pods of a controller of a [workload.Custom] kind. The controller object itself is not read.
 func (c *collector) customWorkload(ctx context.Context, ref workload.Ref, all *selected) error {
 	c.namespace(ctx, ref.Namespace)
 	before := all.total
@@ -23,7 +23,7 @@ func (c *collector) customWorkload(ctx context.Context, ref workload.Ref, all *s
 	return nil
 }
 
-// ControlsPods reports whether a pod has this controller.
+// ControlsPods reports whether ref is the controller of any pod.
 func ControlsPods(ctx context.Context, client *Client, ref workload.Ref) (found bool, err error) {
 	if err := segments(ref.Namespace); err != nil {
 		return false, err
@@ -39,7 +39,7 @@ func ControlsPods(ctx context.Context, client *Client, ref workload.Ref) (found 
 	return found, subjectError(err, "", fmt.Sprintf("list pods in namespace %q", ref.Namespace))
 }
 
-// HasPod reports whether a pod exists and may be read.
+// HasPod reports whether a pod exists and the user can read it.
 func HasPod(ctx context.Context, client *Client, namespace, name string) bool {
 	return segments(namespace) == nil && client.has(ctx, podsPath(namespace), name)
 }

@@ -86,7 +86,7 @@ func (c *collector) findSlowed(ctx context.Context, pods []selectedPod) {
 	slices.SortFunc(pods, func(a, b selectedPod) int { return a.look.Compare(b.look) })
 }
 
-// nearLimits are the pods of which a container uses nearly all of a limit, according to the Metrics API.
+// nearLimits returns the pods with a container at 90% or more of its CPU or memory limit, according to the Metrics API.
 func (c *collector) nearLimits(ctx context.Context, pods []selectedPod) map[string]workload.Slowness {
 	const near = 0.9
 	names := make([]types.NamespacedName, len(pods))
@@ -110,7 +110,7 @@ func (c *collector) nearLimits(ctx context.Context, pods []selectedPod) map[stri
 func slowness(byCgroup map[kubeletstats.Cgroup]kubeletstats.Counters, pod *corev1.Pod) workload.Slowness {
 	var worst workload.Slowness
 	take := func(state string, part, of float64) {
-		if share := part / of; share > worst.Share { // false for what is not known
+		if share := part / of; share > worst.Share { // false for NaN, an unknown counter
 			worst = workload.Slowness{State: state, Share: min(share, 1)}
 		}
 	}

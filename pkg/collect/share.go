@@ -30,13 +30,13 @@ import (
 // ToolName is the prefix of the tool field in this plugin's bundles.
 const ToolName = "kubectl-noderes"
 
-// WriteRedacted writes a bundle that is to be passed on. One that was made by hand, by kubectl or by an older release may hold
-// secrets: only the files that reports read are kept, redacted like what is read from a cluster.
+// WriteRedacted writes a bundle for sharing. A bundle made by hand, by kubectl or by an older release may contain secrets, so only
+// the files that reports read are kept, with the same redaction as for a live cluster.
 func WriteRedacted(w io.Writer, s *snapshot.Snapshot) error {
 	return WriteRedactedFor(w, s, func(string) bool { return true })
 }
 
-// WriteRedactedFor is WriteRedacted for a question about some namespaces. Pods in the others are reduced to neighbours.
+// WriteRedactedFor is WriteRedacted for a report on some namespaces. Pods in other namespaces keep only the neighbour fields.
 func WriteRedactedFor(w io.Writer, s *snapshot.Snapshot, asked func(namespace string) bool) error {
 	return s.WriteArchiveOf(w, func(name string, data []byte) []byte {
 		top, rest, _ := strings.Cut(name, "/")
@@ -53,7 +53,7 @@ func WriteRedactedFor(w io.Writer, s *snapshot.Snapshot, asked func(namespace st
 	})
 }
 
-// redactClusterFile gives what may be passed on of a file, nil for nothing.
+// redactClusterFile returns the redacted content of a file in cluster/, or nil to omit the file.
 func redactClusterFile(name string, data []byte, asked func(string) bool) []byte {
 	switch {
 	case name == karpenterMetrics, name == workload.SlowedFile, strings.HasPrefix(name, prometheus.Folder+"/"):
@@ -80,7 +80,7 @@ func redactClusterFile(name string, data []byte, asked func(string) bool) []byte
 	return redactList(data, resource, asked)
 }
 
-// redactList is idempotent, so that a bundle stays the same to the byte however often it is passed on.
+// redactList redacts each item of a list. It is idempotent, so that sharing a bundle again does not change its bytes.
 func redactList(data []byte, resource string, asked func(string) bool) []byte {
 	var list struct {
 		Kind  string            `json:"kind"`
@@ -90,7 +90,7 @@ func redactList(data []byte, resource string, asked func(string) bool) []byte {
 	if !isList {
 		objects, err := manifest.Parse(data, "the list")
 		if err != nil {
-			return []byte("{}\n") // as unreadable as it was
+			return []byte("{}\n") // stays unreadable, like the input
 		}
 		list.Items = nil
 		for _, o := range objects {
@@ -110,7 +110,7 @@ func redactList(data []byte, resource string, asked func(string) bool) []byte {
 	return append(out, '\n')
 }
 
-// redactItem gives nil for an item that does not belong in the list.
+// redactItem redacts one list item. It returns nil for an item that is invalid or of another kind.
 func redactItem(item json.RawMessage, resource string, asked func(string) bool) json.RawMessage {
 	o, err := decodeObject(item)
 	if err != nil {
@@ -130,7 +130,8 @@ func redactItem(item json.RawMessage, resource string, asked func(string) bool) 
 	return intake.Mask(object) // the fields that are kept whole
 }
 
-// isNeighbour reports whether an object is a pod that was not asked about, or an event about one. Autoscalers' events explain nodes.
+// isNeighbour reports whether an object is a pod outside the selected namespaces, or an event about one. Autoscaler events are
+// exempt, because they explain nodes.
 func isNeighbour(o map[string]any, resource string, asked func(string) bool) bool {
 	if resource == "events" {
 		reporter, _ := o["reportingComponent"].(string)
@@ -141,7 +142,7 @@ func isNeighbour(o map[string]any, resource string, asked func(string) bool) boo
 	return resource == "pods" && !asked(textAt(o, "metadata", "namespace"))
 }
 
-// redactNodeFile gives what may be passed on of a file in a node's folder, nil for nothing.
+// redactNodeFile returns the redacted content of a file in a node's folder, or nil to omit the file.
 func redactNodeFile(name string, data []byte) []byte {
 	if sample, ok := strings.CutPrefix(name, "samples/"); ok {
 		_, name, _ = strings.Cut(sample, "/")

@@ -29,8 +29,8 @@ type topNode struct {
 	listed []listedPod
 }
 
-// listedPod is a pod of the table. came is the API's whole response, kept while its node may still be read. bare is the JSON of its podHead,
-// which is enough for the other pods: most of a large cluster.
+// listedPod is a pod of the table. received is the full API object, kept while its node may still be read. bare is the JSON of its
+// podHead, which is enough for the other pods: most of a large cluster.
 type listedPod struct {
 	key      string
 	received listed
@@ -83,7 +83,7 @@ func (n *topNode) takePod(c *collector, pod *corev1.Pod) error {
 	return nil
 }
 
-// podsOf reads the table's pods of one node once more, whole.
+// podsOf lists the table's pods on one node again, this time as full objects.
 func (t *Top) podsOf(ctx context.Context, c *collector, n *topNode) error {
 	path, where, err := t.podList()
 	if err != nil {
@@ -112,7 +112,7 @@ func hasEnded(phase corev1.PodPhase) bool {
 	return phase == corev1.PodSucceeded || phase == corev1.PodFailed
 }
 
-// subjects reads the pods and the names of their nodes, or of the nodes asked for.
+// subjects reads the table's pods, grouped by node, or the selected nodes for a table of nodes.
 func (t *Top) subjects(ctx context.Context, c *collector) ([]topNode, error) {
 	if t.want.OfNodes {
 		return t.nodes(ctx, c)
@@ -158,7 +158,7 @@ func (t *Top) subjects(ctx context.Context, c *collector) ([]topNode, error) {
 			nodes = append(nodes, *n)
 			continue
 		}
-		for _, pod := range n.listed { // on no node that could be read
+		for _, pod := range n.listed { // pods without a valid node name
 			if pod.received.data == nil {
 				c.hold("pods", pod.key, pod.bare)
 			} else if err := n.take(c, pod.received); err != nil {
@@ -307,7 +307,7 @@ func (l listed) podHead() (podHead, error) {
 	return head, nil
 }
 
-// nameContainers names those that have a row: init containers while they run.
+// nameContainers records the containers that get a row: all except init containers that have completed.
 func (h *podHead) nameContainers(pod *corev1.Pod) {
 	ended := map[string]bool{}
 	for _, s := range pod.Status.InitContainerStatuses {

@@ -18,9 +18,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// This file reads the events that show who removed a pod. They outlive the pod, so only names lead to them.
+// This file reads the events that show who removed a pod. They outlive the pod, so they can be matched only by name.
 
-// traced is an event that matches a row of package trace.
+// traced is an event that package trace recognizes, with its JSON.
 type traced struct {
 	trace.Sign
 	raw []byte
@@ -35,7 +35,8 @@ func (t traced) pod() types.NamespacedName {
 	return types.NamespacedName{Namespace: t.Event.InvolvedObject.Namespace, Name: t.PodName()}
 }
 
-// listTraces lists those of a namespace, or of all, once. One request does, because the API server reads all events for any selector.
+// listTraces lists the recognized events of a namespace, or of all, once per run. It uses one broad request, because the API server
+// reads all events whatever the selector.
 func (c *collector) listTraces(ctx context.Context, namespace, kinds string) ([]traced, error) {
 	type result struct {
 		all []traced
@@ -70,7 +71,7 @@ func (c *collector) listTraces(ctx context.Context, namespace, kinds string) ([]
 
 const notOfNodes = "involvedObject.kind!=Node,involvedObject.kind!=NodeClaim"
 
-// tracesIn are those of the pods and workloads of a namespace. A failure is a gap.
+// tracesIn returns the recognized events of a namespace's pods and workloads. A failure is recorded as a gap.
 func (c *collector) tracesIn(ctx context.Context, namespace string) []traced {
 	all, err := c.listTraces(ctx, namespace, notOfNodes)
 	if err != nil && c.first("gap of the traces in "+namespace) {
@@ -87,7 +88,8 @@ func (c *collector) keepTraces(all []traced, wanted func(traced) bool) {
 	}
 }
 
-// peerRemovals reads what removed earlier pods of a pod's workload. allListed says that a pod which was not read is gone.
+// peerRemovals reads the events that show why earlier pods of a pod's workload were removed. With allListed, a pod that was not
+// collected counts as deleted.
 func (c *collector) peerRemovals(ctx context.Context, pod *metav1.ObjectMeta, allListed bool) {
 	var owners workload.Owners
 	owners.AddPod(pod)
@@ -109,7 +111,8 @@ func (c *collector) peerRemovals(ctx context.Context, pod *metav1.ObjectMeta, al
 	c.removedPods(ctx, all, removed, func(o workload.Subject) bool { return owners.Workload(o) == w })
 }
 
-// showsRemoval reports whether a trace is of a pod that was removed. A pod that is lost with its node has only its scheduling.
+// showsRemoval reports whether an event shows that its pod was removed. A pod that is lost with its node leaves only its scheduling
+// event, so with allListed it is enough that the pod no longer exists.
 func (c *collector) showsRemoval(t traced, allListed bool) bool {
 	switch t.Role {
 	case trace.Removes, trace.Attempts, trace.Stops, trace.Deletes:
@@ -120,7 +123,7 @@ func (c *collector) showsRemoval(t traced, allListed bool) bool {
 	return false
 }
 
-// removedPods keeps the traces of pods and of their owners, and reads those of their nodes where they can add to the cause.
+// removedPods keeps the events of removed pods and their owners. It also reads their nodes' events if the cause is still open.
 func (c *collector) removedPods(ctx context.Context, all []traced, pods map[string]bool, isOwner func(workload.Subject) bool) {
 	if len(pods) == 0 {
 		return
@@ -150,7 +153,7 @@ func (c *collector) removedPods(ctx context.Context, all []traced, pods map[stri
 	c.nodeTraces(ctx, want)
 }
 
-// preemptor reads the pod that an event names only by its UID. It only adds a name, so a failure leaves no gap.
+// preemptor reads the preempting pod, which an event identifies only by UID. That only adds a name, so a failure is not a gap.
 func (c *collector) preemptor(ctx context.Context, node string, uid types.UID) {
 	if !c.first("preemptor " + string(uid)) {
 		return
@@ -168,13 +171,13 @@ func (c *collector) preemptor(ctx context.Context, node string, uid types.UID) {
 	})
 }
 
-// isOrdinal reports whether a pod has the name of a StatefulSet's, which several pods have in turn.
+// isOrdinal reports whether a name looks like that of a StatefulSet pod, which successive pods reuse.
 func isOrdinal(pod string) bool {
 	owners := workload.PossibleOwners("", pod)
 	return len(owners) == 1 && owners[0].Kind.Kind == workload.StatefulSet.Kind
 }
 
-// gonePod reads the traces of a pod that does not exist, and the workload that a fix would edit.
+// gonePod reads the events of a deleted pod, and the workload that a fix would edit.
 func (c *collector) gonePod(ctx context.Context, name types.NamespacedName, withHistory bool) {
 	all := c.tracesIn(ctx, name.Namespace)
 	possible := workload.PossibleOwners(name.Namespace, name.Name)
@@ -196,7 +199,7 @@ func (c *collector) gonePod(ctx context.Context, name types.NamespacedName, with
 	})
 }
 
-// endedJob reads the traces of a Job that has no pods or is gone.
+// endedJob reads the events of a Job that has no pods or was deleted.
 func (c *collector) endedJob(ctx context.Context, ref workload.Ref) {
 	job := workload.Subject{Kind: ref.Kind.Kind, Namespace: ref.Namespace, Name: ref.Name}
 	var owners workload.Owners

@@ -20,7 +20,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// maxOldNodes bounds the objects that are read of nodes from which pods were removed.
+// maxOldNodes limits how many Node objects are read for the nodes from which pods were removed.
 const maxOldNodes = 20
 
 // nodeGoneError says that a node or a NodeClaim does not exist.
@@ -31,7 +31,7 @@ func (e nodeGoneError) Error() string { return string(e) }
 // IsNodeGone reports whether an error says that a node or a NodeClaim does not exist.
 func IsNodeGone(err error) bool { return errors.As(err, new(nodeGoneError)) }
 
-// nodeWish selects nodes by name. With failed, it adds those that became not ready, for a pod whose node no event names.
+// nodeWish selects nodes by name. failed adds the nodes that became NotReady, for a pod whose events name no node.
 type nodeWish struct {
 	names  map[string]bool
 	failed bool
@@ -70,7 +70,7 @@ func (c *collector) nodeTraces(ctx context.Context, want nodeWish) {
 	for _, name := range present[:min(len(present), maxOldNodes)] {
 		part.Go(func() { _, _ = c.getNode(ctx, name) }) // its taints and annotations only add to its events
 	}
-	if byKarpenter && !c.readsRemoval { // which reads all of Karpenter's
+	if byKarpenter && !c.readsRemoval { // the scale-down collector already reads all Karpenter events
 		part.Go(func() { c.removedClaims(ctx) })
 	}
 	if byNodeGroup {
@@ -78,7 +78,8 @@ func (c *collector) nodeTraces(ctx context.Context, want nodeWish) {
 	}
 }
 
-// removedClaims reads the launch and the removal of NodeClaims, and the NodePools: only expireAfter shows that a node expired.
+// removedClaims keeps the events of removed NodeClaims. It also reads the NodePools, because only expireAfter shows that a node
+// expired.
 func (c *collector) removedClaims(ctx context.Context) {
 	if c.first(NodePools) {
 		c.work.Go(func() { _, _ = c.pools(ctx) }) // a failure leaves a gap
@@ -106,7 +107,8 @@ func (c *collector) upgradedNode(ctx context.Context) {
 	})
 }
 
-// podsOn reads the traces of the pods that ran on the nodes, in any namespace, and of their workloads.
+// podsOn reads the events of the pods that ran on the nodes, in any namespace, and the scaling events that may explain their
+// deletion.
 func (c *collector) podsOn(ctx context.Context, nodes map[string]bool) {
 	all, err := c.listTraces(ctx, "", notOfNodes)
 	if err != nil {
@@ -129,7 +131,7 @@ func (c *collector) podsOn(ctx context.Context, nodes map[string]bool) {
 	})
 }
 
-// goneNodes reads who removed the nodes and NodeClaims that were asked about and do not exist.
+// goneNodes reads the events and history that show who removed the requested nodes and NodeClaims that no longer exist.
 func (c *collector) goneNodes(ctx context.Context, want Request) {
 	names := map[string]bool{}
 	c.mu.Lock()
@@ -168,7 +170,7 @@ func (c *collector) goneNodes(ctx context.Context, want Request) {
 	}
 }
 
-// emptiedNodes reads what emptied the nodes that an autoscaler has removed as unneeded, if they are enough for a loop.
+// emptiedNodes reads the events of nodes that an autoscaler removed as empty or unneeded, if there are enough to suggest a loop.
 func (c *collector) emptiedNodes(ctx context.Context, withPods bool) {
 	const leastLoops = 3
 	names := map[string]bool{}

@@ -29,7 +29,7 @@ type Trials struct {
 	objects sync.Map // of func() ([]byte, error), by change.Object
 }
 
-// NewTrials makes no request yet.
+// NewTrials returns a Trials. It makes no request.
 func NewTrials(client *Client) *Trials { return &Trials{client: client} }
 
 // Run sends the requests, in two round trips at most. Each gets a result.
@@ -65,7 +65,7 @@ func (t *Trials) Run(ctx context.Context, requests []dryrun.Request) dryrun.Log 
 	return results
 }
 
-// goTypes have the merge keys of the kinds that a fix patches.
+// goTypes are the Go types of the kinds that a fix patches. They supply the strategic merge keys.
 var goTypes = map[string]any{
 	"Pod": &corev1.Pod{}, "Deployment": &appsv1.Deployment{}, "StatefulSet": &appsv1.StatefulSet{}, "DaemonSet": &appsv1.DaemonSet{},
 	"ReplicaSet": &appsv1.ReplicaSet{}, "Job": &batchv1.Job{}, "CronJob": &batchv1.CronJob{},
@@ -87,7 +87,7 @@ func collectionOf(o change.Object) (string, error) {
 	return root + o.APIVersion + "/namespaces/" + url.PathEscape(o.Namespace) + "/" + o.GroupResource().Resource, segments(o.Namespace, o.Name)
 }
 
-// trialReadError is that of the read before a dry run. Admission has not seen that request, whatever its message says.
+// trialReadError is a failure of the GET before a dry run. It is never an admission denial, whatever its message says.
 type trialReadError struct {
 	err   error
 	right string
@@ -96,7 +96,7 @@ type trialReadError struct {
 func (e *trialReadError) Error() string { return e.right + ": " + e.err.Error() }
 func (e *trialReadError) Unwrap() error { return e.err }
 
-// live reads a whole object.
+// live fetches the full, unredacted object, once.
 func (t *Trials) live(ctx context.Context, o change.Object) ([]byte, error) {
 	read, _ := t.objects.LoadOrStore(o, sync.OnceValues(func() ([]byte, error) {
 		path, err := collectionOf(o)
@@ -112,7 +112,7 @@ func (t *Trials) live(ctx context.Context, o change.Object) ([]byte, error) {
 	return read.(func() ([]byte, error))()
 }
 
-// command sends the first edit as kubectl would, and returns the object that the API server would store.
+// command dry-runs the first edit as kubectl would send it, and returns the object that the API server would store.
 func (t *Trials) command(ctx context.Context, r dryrun.Request) ([]byte, error) {
 	path, err := collectionOf(r.Object)
 	if err != nil {
@@ -133,8 +133,8 @@ func (t *Trials) command(ctx context.Context, r dryrun.Request) ([]byte, error) 
 	return t.client.createDryRun(ctx, path, object)
 }
 
-// newPod submits the pod of the edited object. command is the dry run of the first edit, or nil. Its result is preferred, because
-// admission may also change a workload.
+// newPod dry-runs the creation of the pod that the edited object would produce. command is the dry run of the first edit, or nil.
+// Its result is preferred to a local patch, because admission may also mutate a workload.
 func (t *Trials) newPod(ctx context.Context, r dryrun.Request, command func() ([]byte, error)) (*dryrun.Pod, error) {
 	before, err := t.live(ctx, r.Object)
 	if err != nil {
@@ -179,7 +179,7 @@ func edited(object []byte, edits []change.Edit) (_ []byte, err error) {
 	return object, nil
 }
 
-// createDryRun submits an object without what the API server wrote into it.
+// createDryRun dry-runs the creation of an object, without its status and server-set metadata.
 func (c *Client) createDryRun(ctx context.Context, path string, object []byte) ([]byte, error) {
 	o, err := decodeObject(object)
 	if err != nil {
@@ -204,7 +204,7 @@ func (c *Client) dryRun(ctx context.Context, method, path, contentType string, b
 	}))
 }
 
-// unauthorized matches the authorizer's sentence, and has the verb and the resource.
+// unauthorized matches the API server's authorization error, and captures the verb and the resource.
 var unauthorized = regexp.MustCompile(`User "[^"]*" cannot (\w+) resource "([^"]+)"`)
 
 // isPolicyDenial recognizes the denial of a webhook or a ValidatingAdmissionPolicy, which choose their own status code.

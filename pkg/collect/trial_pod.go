@@ -96,7 +96,7 @@ func nameOfItem(item any) string {
 	return name
 }
 
-// admittedPod keeps the requests and limits of the API server's answer.
+// admittedPod extracts the requests and limits from the pod that a dry run returned.
 func admittedPod(data []byte) (*dryrun.Pod, error) {
 	var pod struct{ Spec dryrun.Pod }
 	if data, err := intake.JSON(data); err != nil || json.Unmarshal(data, &pod) != nil || len(pod.Spec.Containers) == 0 {
@@ -105,8 +105,8 @@ func admittedPod(data []byte) (*dryrun.Pod, error) {
 	return &pod.Spec, nil
 }
 
-// markOverwritten records the variables and arguments that differ between two templates, and that the admitted pod does not get.
-// A webhook may add to them, as one that injects a Java agent does.
+// markOverwritten records the environment variables and arguments that a fix changes but that the admitted pod lacks. A value that a
+// webhook only extends, for example to inject a Java agent, does not count.
 func markOverwritten(pod *dryrun.Pod, before, after, admitted map[string]any) {
 	old, asked, got := settingsIn(before), settingsIn(after), settingsIn(admitted)
 	for name, settings := range asked {

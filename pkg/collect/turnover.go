@@ -19,11 +19,11 @@ import (
 )
 
 const (
-	// maxShortLivedNodes bounds the nodes of each NodePool whose pods budgets reads.
+	// maxShortLivedNodes limits, per NodePool, the nodes whose pods the budgets command reads.
 	maxShortLivedNodes = 5
 )
 
-// keptClaims are the NodeClaims that have been read, by name.
+// keptClaims returns the collected NodeClaims, sorted by name.
 func (c *collector) keptClaims() (out []karpenter.NodeClaim) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -15,11 +15,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// maxRejectedControllers bounds the controllers that are read because their pods are rejected. Of the others, only the events are kept.
+// maxRejectedControllers limits how many controllers with rejected pods are read. For the rest, only the events are kept.
 const maxRejectedControllers = 100
 
-// rejectedControllers reads the controllers of a namespace, or of all, whose pods the API server has rejected. No list of pods shows
-// them, so their events lead to them. It reports whether there are any, and whether the list failed.
+// rejectedControllers reads the controllers of a namespace, or of all, whose pods the API server rejected. Such pods are in no list,
+// so the controllers are found by their events. It reports whether there are any, and whether listing events failed.
 func (c *collector) rejectedControllers(ctx context.Context, namespace string) (found, failed bool) {
 	path, right := "/api/v1/events", "list events of all namespaces"
 	if namespace != "" {
@@ -63,14 +63,14 @@ func (c *collector) rejectedControllers(ctx context.Context, namespace string) (
 	return len(controllers) > 0, err != nil && !hasStatus(err, http.StatusNotFound)
 }
 
-// mayHaveRejected reads the rejected controllers of a selection without pods, and reports whether it needs a snapshot. Labels that match
-// nothing are an error in any case, which suggests other values.
+// mayHaveRejected reads the rejected controllers of a selection without pods, and reports whether a snapshot is needed. A failed
+// read does not count for a label selector: matching nothing is then an error that suggests other values.
 func (c *collector) mayHaveRejected(ctx context.Context, namespace string, byLabel bool) bool {
 	found, failed := c.rejectedControllers(ctx, namespace)
 	return found || (failed && !byLabel)
 }
 
-// readRejected reads a controller and its owners. It returns false if the controller was deleted, which its events outlive.
+// readRejected reads a controller and its owners. It returns false if the controller was deleted or recreated since its events.
 func (c *collector) readRejected(ctx context.Context, of corev1.ObjectReference) (exists bool) {
 	kind, _ := workload.KindOf(of.Kind)
 	if segments(of.Namespace, of.Name) != nil {
@@ -99,7 +99,7 @@ func (c *collector) readRejected(ctx context.Context, of corev1.ObjectReference)
 	return true
 }
 
-// wantedPods is how many pods a workload should have, 0 if it does not say. data is its JSON.
+// wantedPods returns a workload's desired number of pods, or 0 if it has none. data is its JSON.
 func wantedPods(o *workload.Object, data []byte) int {
 	if o.Spec.Replicas != nil {
 		return int(*o.Spec.Replicas)
@@ -107,7 +107,7 @@ func wantedPods(o *workload.Object, data []byte) int {
 	var daemonSet struct {
 		Status struct{ DesiredNumberScheduled int }
 	}
-	_ = json.Unmarshal(data, &daemonSet) // what cannot be decoded does not say
+	_ = json.Unmarshal(data, &daemonSet) // on failure the count stays 0
 	return daemonSet.Status.DesiredNumberScheduled
 }
 

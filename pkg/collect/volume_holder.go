@@ -70,7 +70,7 @@ func (c *collector) hasEvent(pod types.NamespacedName, reason string) bool {
 	return false
 }
 
-// itemsOf are the objects of a namespace that a list has so far, by namespace and name.
+// itemsOf returns the objects collected so far for a resource in a namespace, keyed by namespace/name.
 func (c *collector) itemsOf(resource, namespace string) map[string]json.RawMessage {
 	c.mu.Lock()
 	defer c.mu.Unlock()

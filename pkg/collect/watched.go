@@ -34,7 +34,7 @@ func (c *collector) watched(ctx context.Context, ref workload.Ref) ([]selectedPo
 	return all.pods, c.keepSelected(all)
 }
 
-// failedCreates reads the events in which a workload's controller, or that of its ReplicaSets or Jobs, quotes a rejection of its pods.
+// failedCreates reads the FailedCreate events of a workload and of its ReplicaSets or Jobs.
 func (c *collector) failedCreates(ctx context.Context, ref workload.Ref) {
 	query := url.Values{"fieldSelector": {"reason=FailedCreate"}}
 	err := c.client.each(ctx, "/api/v1/namespaces/"+url.PathEscape(ref.Namespace)+"/events", query, wholeObjects, func(l listed) error {
@@ -49,7 +49,7 @@ func (c *collector) failedCreates(ctx context.Context, ref workload.Ref) {
 	}
 }
 
-// restartEvents reads the events that count the restarts of a workload's pods, also of those that are gone. They can lengthen a watch.
+// restartEvents reads the events that count the restarts of a workload's pods, including deleted pods. They can lengthen a watch.
 func (c *collector) restartEvents(ctx context.Context, ref workload.Ref) {
 	if ref.IsPod() || ref.Kind.IsCustom() {
 		return
@@ -105,5 +105,5 @@ func (c *collector) revisions(ctx context.Context, ref workload.Ref) {
 	}
 }
 
-// Follow sets the pods that the next readings are of.
+// Follow sets the names of the pods that the next readings cover.
 func (t *Top) Follow(names []string) { t.want.Names = names }

@@ -20,10 +20,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/values"
 )
 
-// savedKind is a kind that a snapshot keeps of saved objects.
+// savedKind describes a kind that a snapshot accepts from saved manifests and lists.
 type savedKind struct {
 	resource, apiVersion string
-	// decoder is nil for what CustomList hands out undecoded, in any version of its group.
+	// decoder is nil for kinds that CustomList returns undecoded. Those are accepted in any version of their group.
 	decoder func(schema.GroupVersionKind) listDecoder
 }
 
@@ -55,7 +55,7 @@ var savedKinds = map[string]savedKind{
 	"NodeClaim":               {"nodeclaims.karpenter.sh", "karpenter.sh/v1", nil},
 }
 
-// keeps reports whether objects of a type are kept. The group counts: Longhorn has a kind Node, HyperShift a NodePool.
+// keeps reports whether objects of a type are kept. The API group matters: Longhorn also has a kind Node, and HyperShift a NodePool.
 func keeps(t objectstream.Type) bool {
 	k, known := savedKinds[t.Kind]
 	if !known {
@@ -71,13 +71,13 @@ func keeps(t objectstream.Type) bool {
 // builtList is a list that is put together from saved objects.
 type builtList struct {
 	decoder listDecoder
-	// items are those of the list's file, joined by commas. A list that outgrows a file is kept decoded only.
+	// items is the JSON of the items, joined by commas. A list that exceeds the file size limit is kept only in decoded form.
 	items    []byte
 	oversize bool
 	count    int
 	lost     loss
 	from     map[string]int // the call of AddObjects that brought each object
-	// incomplete is why the cluster may have more.
+	// incomplete is the reason why the cluster may have more objects than the list.
 	incomplete string
 }
 
@@ -106,9 +106,9 @@ func (a Added) IsClusterInfoDump() bool {
 // ErrNoObjects is the error of a text in which nothing could be read as a Kubernetes object.
 var ErrNoObjects = errors.New("no Kubernetes objects")
 
-// AddObjects adds saved objects to the lists in cluster/, item by item: JSON or YAML, single objects or lists. An item that cannot be
-// read becomes a gap that names source. An object that an earlier call has added is left out. kind is that of objects that name
-// none, and of the list that the text stands for; it may be empty. After ErrNoObjects the builder can still be used.
+// AddObjects adds saved objects to the lists in cluster/, item by item: JSON or YAML, single objects or lists. An unreadable item
+// becomes a gap that names source. An object that an earlier call added is skipped. kind, if not empty, is the default for objects
+// without a kind, and the kind of list that the input represents. After ErrNoObjects the builder can still be used.
 func (b *Builder) AddObjects(r io.Reader, source, kind string) (Added, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -117,7 +117,7 @@ func (b *Builder) AddObjects(r io.Reader, source, kind string) (Added, error) {
 		o.lists, o.nodes = map[string]*builtList{}, map[string]bool{}
 	}
 	added := Added{Kept: map[string]int{}, Other: map[string]int{}}
-	// A part that is of no known kind may have held more of any kind that the text has.
+	// An unreadable part without a kind may have held objects of any kind in the input, so it counts as a loss for each.
 	var unknown loss
 	affected := map[string]bool{}
 	if _, known := savedKinds[kind]; known {
@@ -204,7 +204,7 @@ func (l *builtList) decode(item objectstream.Item) ([]byte, error) {
 		return nil, item.Err
 	}
 	raw := item.JSON
-	for _, field := range [][2]string{{"kind", item.Kind}, {"apiVersion", item.APIVersion}} { // where only the item's list said it
+	for _, field := range [][2]string{{"kind", item.Kind}, {"apiVersion", item.APIVersion}} { // items of a typed list may omit these
 		if field[1] != "" && objectstream.String(raw, field[0]) == "" {
 			value, _ := json.Marshal(field[1])
 			pair := fmt.Sprintf(`{"%s":%s`, field[0], value)
@@ -237,7 +237,7 @@ func (l *builtList) keep(raw []byte) {
 	l.items = append(l.items, raw...)
 }
 
-// NamespacedKinds are the kinds of which a dump of some namespaces has only a part, and whose lists rules take as a whole.
+// NamespacedKinds returns the kinds that a dump of some namespaces has only in part, and whose lists rules assume to be complete.
 func NamespacedKinds() []string {
 	return []string{"Pod", "Event", "ReplicaSet", "Deployment", "DaemonSet", "StatefulSet", "PodDisruptionBudget", "PersistentVolumeClaim", "Job"}
 }
@@ -253,7 +253,7 @@ func (b *Builder) Incomplete(why string, kinds ...string) {
 	}
 }
 
-// NodeNames are the nodes that the objects of [Builder.AddObjects] name, sorted.
+// NodeNames returns the sorted names of the nodes that the objects of [Builder.AddObjects] refer to.
 func (b *Builder) NodeNames() []string {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -7,8 +7,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// Now is the present of the snapshot, for every question: its capture time, or else the newest timestamp of its pods, nodes and
-// events. The latest problem then always looks new, so recorded is false. It is zero for an input without any time.
+// Now returns the time that rules treat as the present: the capture time, or else the newest timestamp of the pods, nodes and
+// events. In that case recorded is false, because the latest problem always looks new. now is zero if the input has no timestamps.
 func (s *Snapshot) Now() (now time.Time, recorded bool) {
 	if at := s.manifest.CapturedAt; !at.IsZero() {
 		return at, true

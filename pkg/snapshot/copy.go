@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// CopyNode adds all that a snapshot has of a node to a builder, and its gaps.
+// CopyNode copies a node's files and gaps to a builder.
 func (s *Snapshot) CopyNode(name string, to *Builder) error { return s.copyBelow("nodes/"+name, to) }
 
 func (s *Snapshot) copyBelow(below string, to *Builder) error {

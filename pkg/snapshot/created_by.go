@@ -12,7 +12,7 @@ import (
 // createdBy is where Kubernetes before 1.4 kept the controller of a pod.
 const createdBy = "kubernetes.io/created-by"
 
-// defaultOwner gives a pod that names its controller only there the owner that later versions write.
+// defaultOwner converts the created-by annotation of a pod without ownerReferences into an owner reference.
 func defaultOwner(pod *corev1.Pod) {
 	text, ok := pod.Annotations[createdBy]
 	if !ok || len(pod.OwnerReferences) > 0 {
@@ -29,7 +29,7 @@ func defaultOwner(pod *corev1.Pod) {
 	}
 	version := by.Reference.APIVersion
 	if version != "v1" && !strings.Contains(version, "/") {
-		version += "/v1beta1" // it has the group alone
+		version += "/v1beta1" // the annotation has only the group
 	}
 	pod.OwnerReferences = []metav1.OwnerReference{{APIVersion: version, Kind: by.Reference.Kind, Name: by.Reference.Name, UID: by.Reference.UID, Controller: new(true)}}
 }

@@ -14,7 +14,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/manifest"
 )
 
-// A node file that the kernel cannot have written is a gap: a part of a number is another number, and a part of a machine another machine.
+// A node file that the kernel cannot have written is treated as a gap: a truncated number or CPU list would still parse, but give a
+// wrong result.
 
 const (
 	kernelLogName = "kernel.log"
@@ -36,7 +37,7 @@ func (s *Snapshot) checkKernelFile(at, name string, data []byte) error {
 	}
 	if base := path.Base(name); base == "memory.max" || base == "memory.high" {
 		const smallestPage = 4096
-		limit, _ := strconv.ParseUint(string(bytes.TrimSpace(data)), 10, 64) // the parser reports what is no number
+		limit, _ := strconv.ParseUint(string(bytes.TrimSpace(data)), 10, 64) // the file's parser reports invalid numbers
 		copiedFromManifest := limit%1000 == 0
 		if limit > smallestPage && limit%smallestPage != 0 && !copiedFromManifest {
 			return damaged(at, fmt.Sprintf("truncated or edited: %d bytes is not a whole number of pages", limit))
@@ -45,7 +46,7 @@ func (s *Snapshot) checkKernelFile(at, name string, data []byte) error {
 	return nil
 }
 
-// endsInNewline reports whether the kernel always ends this file with one.
+// endsInNewline reports whether the kernel always ends this file with a newline.
 func endsInNewline(name string) bool {
 	if strings.HasPrefix(name, "proc/") {
 		return path.Base(name) != "cmdline"
@@ -81,7 +82,7 @@ func (s *Snapshot) lacksNewlines(file string) bool {
 	return stripped > 0
 }
 
-// checkKernelLog rejects a log without a line of the kernel, which has written some on every running node.
+// checkKernelLog rejects a log without any kernel line, because every running node has some.
 func (n *Node) checkKernelLog(whole []byte) error {
 	if text, err := manifest.Text(whole); err == nil {
 		whole = text
@@ -94,15 +95,16 @@ func (n *Node) checkKernelLog(whole []byte) error {
 	return damaged(n.folder+"/"+kernelLogName, "empty: reading it was denied, or it was cleared")
 }
 
-// isToolMessage reports whether a line is the reading program's own, such as journalctl's "-- No entries --" or an error of dmesg.
+// isToolMessage reports whether a line comes from the tool that read the log, such as journalctl's "-- No entries --" or a dmesg
+// error.
 func isToolMessage(line []byte) bool {
 	return slices.ContainsFunc([]string{"-- ", "dmesg: ", "sudo: ", "bash: ", "sh: ", "error: ", "No journal files"}, func(start string) bool {
 		return bytes.HasPrefix(line, []byte(start))
 	})
 }
 
-// checkLscpu rejects a table with fewer CPUs than a Ready kubelet reports. Otherwise the CPUs may really have changed under a kubelet
-// that no longer starts, and its Node is stale. Where sysfs was read too, the rules compare the table with that.
+// checkLscpu rejects lscpu output with fewer CPUs than a Ready node's capacity. If the node is not Ready, its CPUs may really have
+// changed and the Node object may be stale. If sysfs was read too, the rules compare the output with that instead.
 func (n *Node) checkLscpu(data []byte) error {
 	if _, err := n.s.tree.Stat(path.Join(n.folder, "root", cpuFolder, "cpu0")); err == nil {
 		return nil

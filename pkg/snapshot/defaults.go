@@ -10,8 +10,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/fragment"
 )
 
-// setDefaults fills in what a current API server would have written, and an old one, a collector or a person has left out. Every item of
-// a typed list passes through it once, so that rules need no defaults of their own.
+// setDefaults fills in fields that a current API server sets, but that an old one, a collector or a person may have left out. Every
+// item of a typed list passes through it once, so that rules need no defaults of their own.
 func setDefaults(item any) {
 	switch o := item.(type) {
 	case *corev1.Pod:
@@ -23,12 +23,13 @@ func setDefaults(item any) {
 			o.Status.Allocatable = o.Status.Capacity.DeepCopy()
 		}
 	case *corev1.Event:
-		// client-go adds this when it counts similar events as one. The rest is the last of their messages.
+		// client-go adds this prefix when it aggregates similar events. The rest is the latest message.
 		o.Message = strings.TrimPrefix(o.Message, "(combined from similar events): ")
 	}
 }
 
-// defaultContainers gives a pod without spec.containers those that its status names. Their resources and settings are unknown, not unset.
+// defaultContainers fills an empty spec.containers from the container statuses. Their resources and settings are marked as unknown,
+// not unset.
 func defaultContainers(pod *corev1.Pod) {
 	if len(pod.Spec.Containers) > 0 || len(pod.Status.ContainerStatuses) == 0 {
 		return
@@ -39,7 +40,7 @@ func defaultContainers(pod *corev1.Pod) {
 	}
 }
 
-// maxDefaultContainers bounds the work for a hostile status: each mark searches the earlier ones.
+// maxDefaultContainers limits the work for a malicious status, because marking containers takes quadratic time.
 const maxDefaultContainers = 50
 
 // defaultRequests gives a container that has only a limit a request of the same amount.

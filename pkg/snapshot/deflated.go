@@ -7,8 +7,8 @@ import (
 	"slices"
 )
 
-// Files that a Builder keeps compressed: kubelet metrics and lists repeat themselves, and are most of a large snapshot. A larger file
-// would take too long.
+// A Builder compresses files in this size range: kubelet metrics and lists are repetitive, and are most of a large snapshot. A
+// larger file would take too long.
 const (
 	deflateFrom = 16 << 10
 	deflateTo   = 32 << 20

@@ -14,13 +14,13 @@ import (
 // FailedRead is the gap of a request that failed, as opposed to data that was skipped or does not exist.
 type FailedRead struct {
 	Gap
-	// Request is what was tried, such as "list events in namespace shop". Without it, this is only a gap.
+	// Request is what was tried, such as "list events in namespace shop". If it is empty, the entry is an ordinary gap.
 	Request string `json:"request,omitempty"`
 	// Node is set if the request was made only for that node.
 	Node string `json:"node,omitempty"`
 }
 
-// FailedReads are those of gaps.json, in its order.
+// FailedReads returns the failed reads in gaps.json, in file order.
 func (s *Snapshot) FailedReads() []FailedRead {
 	if s.gaps == nil {
 		return nil
@@ -35,7 +35,7 @@ func (b *Builder) FailedRead(read FailedRead) {
 	b.gaps = append(b.gaps, read)
 }
 
-// WithFailedReads is a copy of the snapshot with more of them.
+// WithFailedReads returns a copy of the snapshot with these failed reads added.
 func (s *Snapshot) WithFailedReads(reads []FailedRead) (*Snapshot, error) {
 	b := NewBuilder()
 	if err := s.copyBelow(".", b); err != nil {
@@ -67,7 +67,7 @@ func (x *gapIndex) findFailed(data []byte) error {
 		}
 		read.Request = mask.Text(read.Request)
 		x.failed = append(x.failed, read)
-		if x.byPath[read.Path].Reason == ReasonRefused { // the failure says more than that the list is a selection
+		if x.byPath[read.Path].Reason == ReasonRefused { // a failure is more informative than "only selected objects"
 			x.byPath[read.Path] = read.Gap
 		}
 	}
@@ -87,5 +87,5 @@ func isFailedList(g Gap) bool {
 	return failed && strings.HasPrefix(g.Path, "cluster/") && strings.Count(g.Path, "/") == 1 && path.Ext(g.Path) == ".json"
 }
 
-// listRequest stands in for the request of a list that has none on record.
+// listRequest is the fallback request text for a failed list that has none recorded.
 func listRequest(g Gap) string { return "read " + strings.TrimSuffix(path.Base(g.Path), ".json") }

@@ -2,8 +2,8 @@ package snapshot
 
 import "bytes"
 
-// scanGaps reads gaps.json as it is mostly written: objects of plain strings. Many
-// bundles name thousands of files. False leaves it to a reader of all JSON.
+// scanGaps is a fast path for the usual gaps.json, which has only plain strings but can name thousands of files. If it returns
+// false, the caller must use a full JSON parser.
 func scanGaps(data []byte) ([]Gap, bool) {
 	s := scanner{data: data}
 	if !s.take('[') {
@@ -45,13 +45,13 @@ func scanGaps(data []byte) ([]Gap, bool) {
 
 type scanner struct {
 	data []byte
-	// last are texts as they were read last: most gaps give the same reasons.
+	// last caches recently read strings, because most gaps repeat the same reasons.
 	last [4]string
 }
 
 func (s *scanner) space() { s.data = bytes.TrimLeft(s.data, " \t\r\n") }
 
-// take goes past a byte, with the space before it, if it is the next.
+// take skips whitespace, and consumes c if it is the next byte.
 func (s *scanner) take(c byte) bool {
 	if len(s.data) > 0 && s.data[0] != c {
 		s.space()
@@ -63,7 +63,7 @@ func (s *scanner) take(c byte) bool {
 	return true
 }
 
-// text is a string without escapes, of printable ASCII.
+// text reads a JSON string of printable ASCII without escapes.
 func (s *scanner) text() ([]byte, bool) {
 	if !s.take('"') {
 		return nil, false

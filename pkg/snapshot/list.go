@@ -32,7 +32,7 @@ type object[T any] interface {
 	metav1.Object
 }
 
-// objects reads a list of the bundle once, item by item, and registers what it loses.
+// objects returns a function that decodes a list of the bundle once, item by item, and records the items that it has to skip.
 func objects[T any, P object[T]](s *Snapshot, resource string, gv schema.GroupVersion, kind string) func() ([]T, error) {
 	var lost loss
 	decode := func() ([]T, error) {
@@ -78,7 +78,7 @@ func (s *Snapshot) expectedItems(name string) int {
 
 func listPath(resource string) string { return "cluster/" + resource + ".json" }
 
-// openList opens the list of a resource, whatever ending a person gave it.
+// openList opens the list of a resource from a .json, .yaml or .yml file.
 func (s *Snapshot) openList(resource string) (io.ReadCloser, string, error) {
 	for _, name := range []string{listPath(resource), "cluster/" + resource + ".yaml", "cluster/" + resource + ".yml"} {
 		r, err := s.stream(name, objectstream.MaxBytes, objectstream.ErrTooLarge)
@@ -92,9 +92,8 @@ func (s *Snapshot) openList(resource string) (io.ReadCloser, string, error) {
 	return nil, "", pathError("open", listPath(resource), s.absence(listPath(resource)))
 }
 
-// decodeList reads the items of one kind. A text of which nothing can be read is an error, and so is one that holds only other kinds,
-// such as the API server's refusal: neither says that there are no such objects.
-// Expected estimates the number of items, which saves copying them.
+// decodeList reads the items of one kind. Input with nothing readable is an error, and so is input with only other kinds, such as an
+// API error: neither proves that there are no such objects. expected estimates the number of items, to avoid copying them.
 func decodeList[T any, P object[T]](r io.Reader, want schema.GroupVersionKind, lost *loss, expected int) ([]T, error) {
 	d := &decoder[T, P]{want: want, chunks: [][]T{make([]T, 0, expected)}}
 	assumed := objectstream.Type{APIVersion: want.GroupVersion().String(), Kind: want.Kind}
@@ -146,15 +145,17 @@ type decoder[T any, P object[T]] struct {
 
 const (
 	chunkItems = 256
-	// freeEvery is after how many copied items their chunks are returned to the system, so that a huge list is not in memory twice.
+	// freeEvery is the number of copied items after which their chunks are released to the OS, so that a huge list is not in memory
+	// twice.
 	freeEvery = 40_000
-	// shareFrom is the length from which the items of a list share their equal parts.
+	// shareFrom is the list length above which items share the memory of equal fields.
 	shareFrom = 1000
 )
 
 var errListMemory = &textError{fmt.Sprintf("a list that needs more than %d MiB of memory", maxListMemory>>20), ErrTooManyEntries}
 
-// add decodes an item and returns its JSON, repaired if it had to be. Only ErrTooManyEntries costs more than this item.
+// add decodes an item and returns its JSON, repaired if necessary. ErrTooManyEntries fails the whole list; other errors only this
+// item.
 func (d *decoder[T, P]) add(raw []byte) ([]byte, error) {
 	if d.count == maxListItems {
 		return nil, ErrTooManyEntries
@@ -252,8 +253,8 @@ func checkItem(raw []byte) error {
 	return CheckQuantities(raw)
 }
 
-// withQuotes makes a string of the number or boolean that err is about, where a string belongs: editing and redacting YAML by hand
-// loses quotes. It returns nil for any other error.
+// withQuotes quotes the number or boolean that err reports in a string field, because editing or redacting YAML by hand loses
+// quotes. It returns nil for any other error.
 func withQuotes(raw []byte, err error) []byte {
 	var wrong *json.UnmarshalTypeError
 	if !errors.As(err, &wrong) || wrong.Offset > int64(len(raw)) {
@@ -276,13 +277,12 @@ func withQuotes(raw []byte, err error) []byte {
 	return slices.Concat(raw[:start], []byte(`"`), raw[start:end], []byte(`"`), raw[end:])
 }
 
-// sameFields are versions of old clusters whose objects have the fields of a later one.
+// sameFields maps old API versions to the current version with the same fields.
 var sameFields = map[string]string{
 	"policy/v1beta1": "policy/v1", "extensions/v1beta1": "apps/v1", "apps/v1beta1": "apps/v1", "apps/v1beta2": "apps/v1",
 }
 
-// isOther reports whether an item names a kind or version that is not want's.
-// One that names neither is what the file's name promises.
+// isOther reports whether an item's kind or version differs from want. An empty kind or version counts as a match.
 func isOther(apiVersion, kind string, want schema.GroupVersionKind) bool {
 	otherKind := kind != "" && kind != want.Kind
 	otherVersion := apiVersion != "" && cmp.Or(sameFields[apiVersion], apiVersion) != want.GroupVersion().String()

@@ -12,12 +12,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/mask"
 )
 
-// isLog says whether a bundle path is that of a log, which may be larger than
-// other files: it is read as it comes, and little of it kept.
+// isLog reports whether a bundle path is a log. Logs may be larger than other files, because they are streamed and little is kept.
 func isLog(path string) bool { return strings.HasSuffix(path, ".log") }
 
-// Log opens a log below nodes/<node>, such as "kernel.log", to be read from its
-// beginning. Its errors are those of File; only the size of all files bounds it.
+// Log opens a log below nodes/<node>, such as "kernel.log", for streaming. It returns the same errors as File, but only the bundle's
+// total size limit applies.
 func (n *Node) Log(name string) (io.ReadCloser, error) {
 	path := n.folder + "/" + name
 	if n.folder == "" || !fs.ValidPath(path) || !isLog(name) {
@@ -28,7 +27,7 @@ func (n *Node) Log(name string) (io.ReadCloser, error) {
 	if info, err := n.s.tree.Stat(path); err != nil || info.Size() > maxKeptBytes {
 		return n.streamLog(path, name)
 	}
-	// Every pod of the node asks for its log, and masking takes longer than parsing.
+	// Cache small logs: the log is read for every pod on the node, and masking is slower than parsing.
 	read, _ := n.logs.LoadOrStore(name, sync.OnceValues(func() ([]byte, error) {
 		log, err := n.streamLog(path, name)
 		if err != nil {
@@ -65,7 +64,7 @@ func (n *Node) streamLog(path, name string) (io.ReadCloser, error) {
 	}{mask.LogReader(in), log}, nil
 }
 
-// stream opens a file to be read as it comes. In a folder it may have up to maxBytes.
+// stream opens a file for streaming. In a bundle that is a directory, a file above maxBytes fails with tooLarge.
 func (s *Snapshot) stream(path string, maxBytes int64, tooLarge error) (io.ReadCloser, error) {
 	t, ok := s.tree.(*dirTree)
 	if !ok {

@@ -11,17 +11,17 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/objectstream"
 )
 
-// loss is what could not be read of a list.
+// loss records the items of a list that could not be read.
 type loss struct {
 	count int
 	first []string
-	// nodes are those of the lost pods. The empty name stands for any node.
+	// nodes has the nodes of the skipped pods. The empty name means any node.
 	nodes map[string]bool
 }
 
 const maxNamedLosses = 3
 
-// add notes an item that failed with err, if it did. source names its file where that is not the list's own.
+// add records an unreadable item, unless err is nil. source names its file if that is not the list's own file.
 func (l *loss) add(source string, item objectstream.Item, err error) error {
 	switch {
 	case err == nil:
@@ -68,7 +68,7 @@ func (l *loss) gap(path string) Gap {
 	return Gap{Path: path, Reason: ReasonUnreadable, Detail: l.String()}
 }
 
-// after is the gap of a list whose reading ended with err. It is false if nothing was lost, or if the list is not there.
+// after returns the gap for a list whose read ended with err. It returns false if no item was skipped, or if the list is missing.
 func (l *loss) after(path string, err error) (Gap, bool) {
 	switch {
 	case err == nil:
@@ -84,7 +84,7 @@ func (l *loss) onNode(node string) bool { return l.nodes[node] || l.nodes[""] }
 
 func nodePodsPath(node string) string { return "nodes/" + node + "/pods.json" }
 
-// lostOf is the gap of a list, or of a node's pods, of which some items could not be read.
+// lostOf returns the gap for a list, or for a node's pods, in which some items could not be read.
 func (s *Snapshot) lostOf(path string) (Gap, bool) {
 	list := path
 	node, ofNode := strings.CutPrefix(strings.TrimSuffix(path, "/pods.json"), "nodes/")

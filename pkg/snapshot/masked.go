@@ -7,7 +7,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/mask"
 )
 
-// maskingOf returns what masks a file of free text. It is nil for lists, which are masked item by item, and for files of numbers.
+// maskingOf returns the masking function for a free-text file. It is nil for lists, which are masked item by item, and for numeric
+// files.
 func maskingOf(path string) func([]byte) []byte {
 	switch {
 	case isLog(path), path == "cluster/cluster-autoscaler-status.yaml":

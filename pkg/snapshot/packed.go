@@ -11,9 +11,8 @@ import (
 	"strings"
 )
 
-// A packed bundle is one that a program carries within itself: a gzip of a line
-// "SIZE PATH" for each file, an empty line, and the contents. It is read in a
-// fraction of the time that an archive of as many small files takes.
+// A packed bundle is the format for bundles embedded in the binary: a gzip of one "SIZE PATH" line per file, an empty line, and the
+// contents. It loads much faster than an archive of many small files.
 
 var errPacked = errors.New("not a packed bundle")
 
@@ -48,19 +47,18 @@ func (s *Snapshot) WritePacked(w io.Writer) error {
 	return zw.Close()
 }
 
-// ReadPacked reads a packed bundle of the program's own: it believes what it says
-// of its size.
+// ReadPacked reads a packed bundle. It trusts the declared size, so use it only for bundles embedded in the binary.
 func ReadPacked(packed []byte) (*Snapshot, error) {
 	zr, err := gzip.NewReader(bytes.NewReader(packed))
 	if err != nil {
 		return nil, archiveError(err)
 	}
-	size := binary.LittleEndian.Uint32(packed[len(packed)-4:]) // the end of every gzip
+	size := binary.LittleEndian.Uint32(packed[len(packed)-4:]) // gzip's trailer has the uncompressed size
 	data := make([]byte, min(size, MaxFileBytes))
 	if _, err := io.ReadFull(zr, data); err != nil {
 		return nil, archiveError(err)
 	}
-	if n, err := zr.Read(make([]byte, 1)); n != 0 || err != io.EOF { // the sum is compared there
+	if n, err := zr.Read(make([]byte, 1)); n != 0 || err != io.EOF { // gzip verifies its checksum at EOF
 		return nil, fmt.Errorf("%w (%w)", errPacked, err)
 	}
 	end := bytes.Index(data, []byte("\n\n"))

@@ -10,17 +10,16 @@ import (
 	"strings"
 )
 
-// A report as an HTML page holds its bundle as a link that saves it. The page may have
-// been saved by a browser, which rewrites its markup, or sent by mail, so it is read as
-// markup, and only as far as the link.
+// An HTML report embeds its bundle in a download link. A browser that saves the page rewrites its markup, and mail re-encodes it, so
+// the page is parsed as markup, and only as far as the link.
 
-// PageLink begins the address of that link; the archive follows in base64.
+// PageLink is the prefix of the download link's URL; the archive follows in base64.
 const PageLink = "data:application/gzip;base64,"
 
-// ErrNoBundleInPage is that of every other HTML file too.
+// ErrNoBundleInPage is returned for any HTML file without an embedded bundle.
 var ErrNoBundleInPage = errors.New("an HTML file without a bundle: it was not written by -o html, its bundle was left out or too large, or the file is truncated")
 
-// isPage looks for markup behind blanks and a byte order mark, and for the head of a page
+// isPage reports whether the input starts with markup, after any byte order mark and whitespace, or with the MIME header of a page
 // that a browser saved as a single file.
 func isPage(r *bufio.Reader) bool {
 	start, _ := r.Peek(512)
@@ -28,7 +27,7 @@ func isPage(r *bufio.Reader) bool {
 	return bytes.HasPrefix(start, []byte("<")) || isMail(start)
 }
 
-// isMail detects MIME, the format of such a single file.
+// isMail reports whether the input starts with a MIME header.
 func isMail(start []byte) bool {
 	return bytes.HasPrefix(start, []byte("From: ")) || bytes.HasPrefix(start, []byte("MIME-Version: "))
 }
@@ -59,7 +58,7 @@ func readPage(r *bufio.Reader) (*Snapshot, error) {
 
 var errPageTooLong = errors.New("no bundle link within the size limit of a page")
 
-// pageScanner reads markup byte by byte and keeps nothing of it but short names.
+// pageScanner reads markup byte by byte and keeps only short tag and attribute names.
 type pageScanner struct {
 	r    *bufio.Reader
 	left int // bytes until it gives up
@@ -72,7 +71,7 @@ func (p *pageScanner) next() (byte, error) {
 	return p.r.ReadByte()
 }
 
-// link looks for a link that saves an archive and gives what its address holds.
+// link finds the first download link and returns a reader of its base64 data.
 func (p *pageScanner) link() (io.Reader, error) {
 	for {
 		if err := p.skipTo('<'); err != nil {
@@ -121,7 +120,8 @@ func (p *pageScanner) skipComment() error {
 	}
 }
 
-// name reads one up to what ends it; no name that matters is longer than some letters.
+// name reads a tag or attribute name in lower case, and the byte that ends it. Long names are truncated, because none of them
+// matters.
 func (p *pageScanner) name() (name string, end byte, err error) {
 	const maxLength = 16
 	var b strings.Builder
@@ -136,9 +136,8 @@ func (p *pageScanner) name() (name string, end byte, err error) {
 	}
 }
 
-// attribute reads the next one of a tag. Before is the byte that ended what stands before
-// it, end that which ended this one. Where it is the address of an archive its value is the
-// archive.
+// attribute reads a tag's next attribute. before is the byte that ended the previous token, and end the byte that ended this one.
+// value is non-nil only for the href of a download link, and reads its base64 data.
 func (p *pageScanner) attribute(tag string, before byte) (value io.Reader, end byte, err error) {
 	name, end, err := "", before, error(nil)
 	for name == "" && end != '>' && err == nil {
@@ -168,7 +167,7 @@ func (p *pageScanner) attribute(tag string, before byte) (value io.Reader, end b
 		}
 	}
 	if tag == "a" && name == "href" && v.has(PageLink) {
-		v.p = &pageScanner{r: p.r, left: int(^uint(0) >> 1)} // the limits of archives hold from here on
+		v.p = &pageScanner{r: p.r, left: int(^uint(0) >> 1)} // from here on, the archive's size limits apply
 		return v, 0, nil
 	}
 	_, err = io.Copy(io.Discard, v)
@@ -177,7 +176,7 @@ func (p *pageScanner) attribute(tag string, before byte) (value io.Reader, end b
 
 func isBlank(c byte) bool { return strings.IndexByte(" \n\r\t\f", c) >= 0 }
 
-// pageValue is that of an attribute, without the blanks in it.
+// pageValue reads an attribute value, skipping whitespace.
 type pageValue struct {
 	p     *pageScanner
 	quote byte // 0: it has none, and ends at a blank
@@ -185,7 +184,7 @@ type pageValue struct {
 	ended bool
 }
 
-// has reads as much of the value as begins like prefix, and says whether that is all of it.
+// has reports whether the value starts with prefix, ignoring case. It consumes the bytes that it compares.
 func (v *pageValue) has(prefix string) bool {
 	for i := range len(prefix) {
 		c, err := v.next()
@@ -213,7 +212,7 @@ func (v *pageValue) next() (byte, error) {
 			return 0, err
 		case v.endsAt(c):
 			v.ended, v.end = true, c
-		case c == '%': // a browser may write a line break so
+		case c == '%': // a browser may percent-encode a line break
 			ahead, _ := v.p.r.Peek(2)
 			if n, ok := hexByte(ahead); ok {
 				_, _ = v.p.r.Discard(2)
@@ -229,7 +228,7 @@ func (v *pageValue) next() (byte, error) {
 
 func (v *pageValue) Read(data []byte) (int, error) { return readBytes(data, v.next) }
 
-// readBytes fills data from what gives a byte at a time.
+// readBytes fills data by calling next for each byte.
 func readBytes(data []byte, next func() (byte, error)) (int, error) {
 	for i := range data {
 		c, err := next()
@@ -244,8 +243,7 @@ func readBytes(data []byte, next func() (byte, error)) (int, error) {
 	return len(data), nil
 }
 
-// unquoted undoes the quoted-printable encoding of mails: a line that goes on ends in =,
-// and =3D is a =. What is not encoded stays as it is.
+// unquoted decodes quoted-printable text: a trailing = continues a line, and =3D is an =. Other bytes pass through unchanged.
 type unquoted struct{ r *bufio.Reader }
 
 func (u *unquoted) Read(data []byte) (int, error) { return readBytes(data, u.next) }

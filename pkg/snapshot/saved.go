@@ -17,14 +17,14 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/manifest"
 )
 
-// People save objects by hand: as YAML, as one object, a line each, or in the encoding of their shell. CustomList hands out a list in
-// JSON, which is what `collect` writes and the API server answers.
+// Objects saved by hand come as YAML, as a single object, as one object per line, or in the shell's text encoding. CustomList always
+// returns a JSON list, which is what `collect` writes and the API server returns.
 
-// maxSavedValues bounds a text that is no JSON, whose values take some hundred times their bytes.
+// maxSavedValues limits non-JSON input, whose parsed values take a few hundred times their size in memory.
 const maxSavedValues = 10_000_000
 
-// savedList is what such a file would be as a list in JSON. One with objects of other kinds alone, such as the API server's refusal, is
-// none: it does not say that there are no objects of the resource.
+// savedList converts a hand-saved file to a JSON list. A file with only other kinds, such as an API error, is rejected: it does not
+// prove that the resource has no objects.
 func savedList(data []byte, resource string) ([]byte, error) {
 	if n := bytes.Count(data, []byte("\n")) + bytes.Count(data, []byte(",")); n > maxSavedValues {
 		return nil, fmt.Errorf("a text of %d values: %w", n, ErrTooManyEntries)
@@ -50,7 +50,7 @@ func listOf(objects []manifest.Object) ([]byte, error) {
 	return json.Marshal(list)
 }
 
-// listFile reads the list of a resource, whatever a person named it, and as JSON if it is none.
+// listFile reads the list of a resource from a .json, .yaml or .yml file, and converts it to JSON if necessary.
 func (s *Snapshot) listFile(resource string) (data []byte, name string, err error) {
 	name = "cluster/" + resource + ".json"
 	data, err = s.file(name)
@@ -83,7 +83,7 @@ func (s *Snapshot) listFile(resource string) (data []byte, name string, err erro
 // ClusterInfoDump is the [Manifest] Tool of a snapshot that was read from the output of that command.
 const ClusterInfoDump = "kubectl cluster-info dump"
 
-// readObjects makes the smallest bundle, of one file with objects or of a log.
+// readObjects builds a snapshot from a single file of objects or a log.
 func readObjects(r io.Reader, name string) (*Snapshot, error) {
 	b := NewBuilder()
 	start := &startOf{needed: func() bool { return len(b.objects.lists) == 0 }}
@@ -114,7 +114,7 @@ func readObjects(r io.Reader, name string) (*Snapshot, error) {
 	return b.Build(m)
 }
 
-// startOf keeps what is written to it, up to the size of a file, for as long as it may be a log.
+// startOf buffers the input, up to the file size limit, for as long as it may turn out to be a log.
 type startOf struct {
 	needed func() bool
 	parts  [][]byte
@@ -143,14 +143,14 @@ func readOtherText(r io.Reader, name string, tooLarge bool, noObjects error) (*S
 		return log, err
 	}
 	if len(data) <= objectstream.MaxItemBytes {
-		if _, err := manifest.Parse(data, name); err != nil { // which knows the usual mistakes of pasting
+		if _, err := manifest.Parse(data, name); err != nil { // its errors name common copy-and-paste mistakes
 			noObjects = fmt.Errorf("%w: %w", ErrNoObjects, harmless(err))
 		}
 	}
 	return nil, &textError{noObjects.Error(), errors.Join(noObjects, ErrDamaged)}
 }
 
-// isArchive looks at the first bytes; gzip begins with 1f 8b.
+// isArchive reports whether the input starts with the gzip magic number, 1f 8b. Empty input counts too.
 func isArchive(r *bufio.Reader) bool {
 	start, _ := r.Peek(2)
 	return len(start) == 0 || strings.HasPrefix("\x1f\x8b", string(start))

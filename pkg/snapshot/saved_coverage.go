@@ -9,8 +9,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// SavedByHand notes that the objects of [Builder.AddObjects] come from files that do not record which namespaces and selectors were
-// listed. What is not in them may exist, unless the objects themselves show that everything was listed.
+// SavedByHand marks the objects of [Builder.AddObjects] as coming from files that do not record which namespaces and selectors were
+// listed. The lists then count as partial, unless the objects themselves show that everything was listed.
 func (b *Builder) SavedByHand() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -27,7 +27,7 @@ func (b *Builder) coverageGaps(decoded map[string]any) {
 		return
 	}
 	gap := Gap{Reason: ReasonNotCollected, Detail: "a saved list may be partial; save pods and daemonsets with -A"}
-	for _, kind := range []string{"Pod", "ReplicaSet", "StatefulSet", "Job", "DaemonSet", "PodDisruptionBudget"} { // rules conclude from what these lack
+	for _, kind := range []string{"Pod", "ReplicaSet", "StatefulSet", "Job", "DaemonSet", "PodDisruptionBudget"} { // rules rely on full lists
 		if l := b.objects.lists[kind]; l != nil && l.lost.count == 0 {
 			gap.Path = listPath(savedKinds[kind].resource)
 			b.Gap(gap)
@@ -42,7 +42,8 @@ func (b *Builder) coverageGaps(decoded map[string]any) {
 	}
 }
 
-// hasAllDaemonPods reports whether some DaemonSets have pods and all of those are listed, which a selector for labels or nodes would prevent.
+// hasAllDaemonPods reports whether the list has every DaemonSet pod, and there is at least one. That suggests that no label or node
+// selector was used.
 func hasAllDaemonPods(pods []corev1.Pod, sets []appsv1.DaemonSet) bool {
 	listed := map[types.NamespacedName]int32{}
 	for i := range pods {

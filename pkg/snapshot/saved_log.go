@@ -8,11 +8,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/unwrap"
 )
 
-// kubeletLine is a line of a kubelet's log, or of a program that has the kubelet within it: with the host's name before it, as the journal
-// gives it, or by the head that the kubelet itself writes.
+// kubeletLine matches a log line of the kubelet, or of a program that embeds it: in journal format, where it captures the host name,
+// or with a klog header.
 var kubeletLine = regexp.MustCompile(`(?m)^(?:[A-Z][a-z]{2} [ 0-9]{2} [0-9:]{8}(?:\.[0-9]{1,9})?|[0-9]{4}-[0-9]{2}-[0-9]{2}T\S{1,40}) ([A-Za-z0-9.-]{1,253}) (?:kubelet|kubenswrapper|k3s|rke2|microk8s|k0s|hyperkube)\S{0,40}: |^[IWEF][0-9]{4} [0-9:.]{8,20} +[0-9]+ [\w.-]+\.go:[0-9]+\] `)
 
-// nodeAttribute is where a kubelet names the node that it is of.
+// nodeAttribute matches the node="NAME" attribute in a kubelet log.
 var nodeAttribute = regexp.MustCompile(`\bnode="([a-z0-9.-]{1,253})"`)
 
 // kernelLine is a line of a kernel's log, recognized by its timestamp, its sender, or the text of an OOM kill.
@@ -22,7 +22,7 @@ func findKernelLine(text []byte) [][]byte {
 	return unwrap.FindNear(kernelLine, text, "] ", " kernel: ", "oom-kill", " killed as ", "Memory cgroup ", "Kill")
 }
 
-// logSniffBytes identify a kubelet's log.
+// logSniffBytes is how much of a text is searched for a kubelet log line.
 const logSniffBytes = 64 << 10
 
 // IsLog reports whether a text has lines of a kubelet's or a kernel's log.
@@ -55,7 +55,7 @@ func (b *Builder) AddLog(data []byte, node string) (string, error) {
 	return node, nil
 }
 
-// readLog makes a bundle of a log alone. It returns nil for another text.
+// readLog builds a snapshot from a single log. It returns nil if the text is not a kubelet or kernel log.
 func readLog(data []byte) (*Snapshot, error) {
 	b := NewBuilder()
 	if node, err := b.AddLog(data, fragment.Unknown); node == "" {

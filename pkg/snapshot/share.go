@@ -6,8 +6,8 @@ import (
 	"sync"
 )
 
-// share makes v refer to the memory of like wherever the two are equal: the pods of a workload differ in little but names, times
-// and addresses. It returns about how many bytes v still refers to on its own, and whether the two are equal. like may be invalid.
+// share deduplicates memory: wherever v equals like, it makes v refer to like's data. Pods of a workload differ in little but names,
+// times and addresses. It returns roughly how many bytes v does not share, and whether the two are equal. like may be invalid.
 func share(v, like reflect.Value) (size int64, equal bool) {
 	equal = like.IsValid()
 	switch v.Kind() {

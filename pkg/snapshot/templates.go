@@ -27,7 +27,7 @@ func isOtherWorkload(item objectstream.Item) bool {
 	return item.Err == nil && hasTemplate && objectstream.String(item.JSON, "metadata", "uid") == ""
 }
 
-// HasOnlySpec reports whether nothing shows that an API server has seen a pod.
+// HasOnlySpec reports whether a pod has no UID, creation time or status, as in a manifest that was never applied.
 func HasOnlySpec(pod *corev1.Pod) bool {
 	status := &pod.Status
 	statuses := len(status.Conditions) + len(status.ContainerStatuses) + len(status.InitContainerStatuses)
@@ -78,7 +78,7 @@ func (s *Snapshot) Templates() (templates []corev1.Pod, errs []error) {
 	return templates, errs
 }
 
-// templateOf returns nil for a workload that another one controls.
+// templateOf builds a pod from a workload's template. It returns nil for a workload that has a controller.
 func templateOf(item []byte) (*corev1.Pod, error) {
 	type templated struct{ Template *corev1.PodTemplateSpec }
 	var o struct {

@@ -8,15 +8,16 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/fragment"
 )
 
-// Names that earlier releases gave to what an excerpt did not name. Their bundles still have them. Now such a name is "<unknown>".
+// Earlier releases used these placeholders for names that were missing in an excerpt, and their bundles still have them. The current
+// placeholder is "<unknown>".
 const (
 	// UnnamedNode is the node of a log that names none.
 	UnnamedNode = "node"
-	// UnnamedPod is the name and the namespace of the pod of a container that kubectl describe has printed alone.
+	// UnnamedPod is the pod name and namespace for kubectl describe output that has only a container.
 	UnnamedPod = "unnamed"
 )
 
-// OnlyLog is the node of an input that consists of its kernel log or its kubelet's.
+// OnlyLog returns the node's name if the input is only that node's kernel or kubelet log.
 func (s *Snapshot) OnlyLog() (node string, ok bool) {
 	_, podsErr := s.Pods()
 	_, nodesErr := s.Nodes()
@@ -27,7 +28,7 @@ func (s *Snapshot) OnlyLog() (node string, ok bool) {
 	return "", false
 }
 
-// Unnamed reports whether the input names neither its pods nor, if it has none, its node.
+// Unnamed reports whether all pods in the input have placeholder names or, if there are no pods, whether its only node has one.
 func (s *Snapshot) Unnamed() bool {
 	pods, _ := s.Pods()
 	if len(pods) == 1 && pods[0].Name == UnnamedPod && pods[0].Namespace == UnnamedPod {

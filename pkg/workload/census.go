@@ -11,7 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// CensusFile is the census in a bundle that has only some of the counted pods.
+// CensusFile is the bundle path of the census. Such a bundle has only some of the counted pods.
 const CensusFile = "cluster/census.json"
 
 const (
@@ -45,11 +45,11 @@ type Census struct {
 type Look struct {
 	Of   Subject `json:"of"`
 	Pods int     `json:"pods"`
-	// Down counts those that are unavailable and have not been replaced.
+	// Down counts the pods that are unavailable and have not been replaced.
 	Down int `json:"down,omitempty"`
-	// On is how many of them are on each node.
+	// On counts the pods by node.
 	On map[string]int `json:"on,omitempty"`
-	// Since is the earliest moment, and Last the latest, at which their status shows it.
+	// Since and Last are the earliest and latest times at which the pods' statuses show the problem.
 	Since time.Time `json:"since,omitzero"`
 	Last  time.Time `json:"last,omitzero"`
 	// Judged names the example pods, the least healthy first.
@@ -64,14 +64,14 @@ type kept struct {
 	pod    *corev1.Pod
 }
 
-// Subject is a workload, or a pod that is of none.
+// Subject is a workload, or a bare pod.
 type Subject struct {
 	Kind      string `json:"kind"`
 	Namespace string `json:"namespace"`
 	Name      string `json:"name"`
 }
 
-// SubjectOf is the workload of a pod, whatever its kind: a controller of a kind that is not Kubernetes' own counts too.
+// SubjectOf returns a pod's workload, including custom controllers, or the pod itself if it has none.
 func SubjectOf(pod *metav1.ObjectMeta) Subject {
 	if name, ok := rolloutOf(pod); ok {
 		return Subject{rolloutKind, pod.Namespace, name}
@@ -138,7 +138,8 @@ func (c *Census) Count(pod *corev1.Pod) (held bool) {
 	return held
 }
 
-// Close sorts the Looks, the worst first, and drops those beyond the limit.
+// Close finalizes the Looks: it drops those of Jobs that later succeeded and the smallest beyond maxLooks, and sorts the rest, worst
+// first.
 func (c *Census) Close() {
 	c.Looks = slices.DeleteFunc(c.Looks, func(l *Look) bool {
 		retried := c.done[l.Of] && l.judged[0].pod.Status.Phase != corev1.PodSucceeded
@@ -195,7 +196,7 @@ func symptomKey(pod *corev1.Pod) string {
 		for _, s := range list {
 			state := ""
 			switch {
-			case s.State.Waiting != nil && s.State.Waiting.Reason == "CrashLoopBackOff": // which its last end explains
+			case s.State.Waiting != nil && s.State.Waiting.Reason == "CrashLoopBackOff": // keyed by its last termination below
 			case s.State.Waiting != nil:
 				state = s.State.Waiting.Reason + " " + normalizedMessage(s.State.Waiting.Message, pod)
 			case s.State.Terminated != nil:
@@ -204,7 +205,7 @@ func symptomKey(pod *corev1.Pod) string {
 				state = "unready"
 			}
 			if last := s.LastTerminationState.Terminated; last != nil {
-				// A container in back-off is terminated or waits, as the moment has it.
+				// A container in back-off alternates between terminated and waiting; both must give the same key.
 				state = strings.TrimSuffix(state, ended(last)) + " after " + ended(last)
 			}
 			if state != "" {
@@ -284,7 +285,7 @@ func problemTimes(pod *corev1.Pod) (since, last time.Time) {
 			}
 		}
 	}
-	if since.IsZero() && pod.Status.Phase != corev1.PodRunning { // which may have run well for long
+	if since.IsZero() && pod.Status.Phase != corev1.PodRunning { // a running pod may have been healthy for a long time
 		take(cmp.Or(pod.Status.StartTime, &pod.CreationTimestamp).Time)
 	}
 	return since, last

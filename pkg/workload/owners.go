@@ -9,7 +9,7 @@ import (
 // maxGeneratedPrefix is the length to which the API server cuts a generateName.
 const maxGeneratedPrefix = 58
 
-// Owners finds the workload of a pod that is gone, from its name and the workloads that are known. The zero value knows none.
+// Owners finds the workload of a deleted pod from its name and the known workloads. The zero value is ready to use.
 type Owners struct {
 	// byPrefix has the controllers by namespace and the generateName of their pods.
 	byPrefix map[[2]string]Subject
@@ -54,7 +54,8 @@ func (o *Owners) AddPod(pod *metav1.ObjectMeta) {
 	}
 }
 
-// Controller is the one that gives its pods such a name. A workload's name alone is no proof, because it can be the prefix of another's.
+// Controller returns the controller whose pods would have this name. A matching name prefix alone is no proof, because one
+// workload's name can be the prefix of another's.
 func (o *Owners) Controller(namespace, pod string) (Subject, bool) {
 	const suffix = 5
 	parent, last := cutLast(pod)
@@ -75,7 +76,7 @@ func (o *Owners) Controller(namespace, pod string) (Subject, bool) {
 	if job, index := cutLast(parent); isNumber(index) && o.known[Subject{Job.Kind, namespace, job}] {
 		return Subject{Job.Kind, namespace, job}, true
 	}
-	for _, kind := range []string{ReplicaSet.Kind, Job.Kind} { // one that was not read, or is gone too
+	for _, kind := range []string{ReplicaSet.Kind, Job.Kind} { // a controller that was not read, or was deleted too
 		if controller := (Subject{kind, namespace, parent}); o.Workload(controller) != controller {
 			return controller, true
 		}
@@ -103,7 +104,7 @@ func (o *Owners) Workload(controller Subject) Subject {
 	return controller
 }
 
-// PossibleOwners are the workloads that would give a pod this name.
+// PossibleOwners returns the workloads that could have generated this pod name.
 func PossibleOwners(namespace, pod string) []Ref {
 	parent, last := cutLast(pod)
 	name, hash := cutLast(parent)

@@ -9,13 +9,13 @@ import (
 )
 
 const (
-	// generated are the characters of the names and hashes that controllers make.
+	// generated matches one character of the name suffixes and hashes that controllers generate.
 	generated = "[bcdfghjklmnpqrstvwxz2456789]"
 	// maxUntruncatedName is the length of a workload's name that its pods' names always include. Longer ones may be truncated to fit 63 characters.
 	maxUntruncatedName = 46
 )
 
-// PodNames is a regular expression of the names that a workload's pods have and had, those of pods that are gone included.
+// PodNames returns a regular expression for the names of a workload's current and past pods.
 func PodNames(ref Ref) string {
 	if len(ref.Name) > maxUntruncatedName {
 		return regexp.QuoteMeta(ref.Name[:maxUntruncatedName]) + ".+"
@@ -28,7 +28,7 @@ func PodNames(ref Ref) string {
 		return name + "-[0-9]+"
 	case CronJob.Kind:
 		return name + "-[0-9]+-([0-9]+-)?" + generated + "{5}"
-	case Job.Kind: // an indexed one numbers them
+	case Job.Kind: // an Indexed Job adds the completion index
 		return name + "-([0-9]+-)?" + generated + "{5}"
 	}
 	return name + "-" + generated + "{5}"
@@ -57,7 +57,7 @@ func PeerNames(pod *metav1.ObjectMeta) string {
 	return PodNames(ref)
 }
 
-// UIDs are those of the pods.
+// UIDs returns the set of the pods' UIDs. An empty UID maps to false.
 func UIDs(pods []corev1.Pod) map[types.UID]bool {
 	uids := make(map[types.UID]bool, len(pods))
 	for i := range pods {

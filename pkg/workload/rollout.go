@@ -6,13 +6,13 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// rolloutKind is the kind of Argo Rollouts. Like a Deployment, a Rollout has its pods by way of ReplicaSets.
+// rolloutKind is the kind of Argo Rollouts. Like a Deployment, a Rollout manages its pods through ReplicaSets.
 const rolloutKind = "Rollout"
 
 // rolloutNames are the names that kubectl accepts for that kind.
 var rolloutNames = []string{"ro", "rollout", "rollouts", "rollout.argoproj.io", "rollouts.argoproj.io", "rollouts.v1alpha1.argoproj.io"}
 
-// rolloutOf is the name of a pod's Rollout. A Rollout names a ReplicaSet after itself and the hash that it labels the pods with.
+// rolloutOf returns the name of a pod's Rollout: its ReplicaSet's name without the rollouts-pod-template-hash suffix.
 func rolloutOf(pod *metav1.ObjectMeta) (string, bool) {
 	c, hash := metav1.GetControllerOfNoCopy(pod), pod.Labels["rollouts-pod-template-hash"]
 	if c == nil || hash == "" || !isKind(c, ReplicaSet) {

@@ -1,6 +1,6 @@
 package workload
 
-// SlowedFile is where a bundle has the kubelets' counters by which the pods were ranked.
+// SlowedFile is the bundle path of [Slowed], the kubelet data by which the pods were ranked.
 const SlowedFile = "cluster/slowed.json"
 
 // Slowed lists the throttled or CPU-starved pods, by namespace and name.

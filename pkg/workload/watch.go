@@ -1,6 +1,6 @@
 package workload
 
-// WatchFile is where a bundle has what verify sampled before the snapshot was taken.
+// WatchFile is the bundle path of the samples that verify took before the snapshot.
 const WatchFile = "cluster/watch.json"
 
 // ControllerRevisions is the resource that holds the earlier templates of StatefulSets and DaemonSets.

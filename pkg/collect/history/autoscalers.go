@@ -12,7 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/prometheus"
 )
 
-// ReadKarpenter asks a server for Karpenter's counters. It returns files by their paths in a bundle, either all or none.
+// ReadKarpenter queries a server for Karpenter's counters. It returns the responses by bundle path, or an error if any query fails.
 func ReadKarpenter(ctx context.Context, server Server, w prometheus.Window, match []string) (map[string][]byte, error) {
 	return readController(ctx, server, prometheus.KarpenterIndexFile, w, prometheus.KarpenterQueries(w, match), prometheus.ReadKarpenter)
 }
@@ -22,7 +22,7 @@ func ReadAutoscaler(ctx context.Context, server Server, w prometheus.Window, mat
 	return readController(ctx, server, prometheus.AutoscalerIndexFile, w, prometheus.AutoscalerQueries(w, match), prometheus.ReadAutoscaler)
 }
 
-// readController returns the answers only if parse can use them.
+// readController runs the queries and returns the responses and their index, but only if all succeed and parse accepts them.
 func readController[T any](ctx context.Context, server Server, indexFile string, w prometheus.Window, queries []prometheus.Query,
 	parse func(func(string) ([]byte, error), time.Duration, time.Time) (T, error)) (map[string][]byte, error) {
 	answers := queryAll(ctx, server, queries)

@@ -63,7 +63,7 @@ func findSeries(ctx context.Context, server Server, ask Ask, subject prometheus.
 	return out, err
 }
 
-// listSeries asks for the labels of all metrics at once, without reading a value.
+// listSeries fetches the label sets of all metrics in one request, without reading samples.
 func listSeries(ctx context.Context, server Server, w prometheus.Window, subject prometheus.Subject) (series []map[string]string, warning string, err error) {
 	query := url.Values{"start": {seconds(w.From)}, "end": {seconds(w.Until)}, "limit": {strconv.Itoa(maxSeries)}}
 	for _, labels := range prometheus.KnownLabels() {
@@ -77,8 +77,8 @@ func listSeries(ctx context.Context, server Server, w prometheus.Window, subject
 	return series, prometheus.Warning(data), err
 }
 
-// isUnsupported reports whether a server rejected a request as such. Google's managed store takes no regular expression for a metric's name;
-// Azure's takes none at all in a request for series, and at most 12 hours.
+// isUnsupported reports whether a server rejected the form of a request. Google's managed service accepts no regular expression for
+// a metric name. Azure's accepts none in a series request, and limits that request to 12 hours.
 func isUnsupported(err error) bool {
 	if errors.As(err, new(*prometheus.ServerError)) {
 		return true
@@ -87,7 +87,7 @@ func isUnsupported(err error) bool {
 	return errors.As(err, &status) && slices.Contains([]int{http.StatusBadRequest, http.StatusUnprocessableEntity, http.StatusNotImplemented}, status.Code)
 }
 
-// probes stand for all metrics of their exporter.
+// probes are the metrics that probeSeries queries. The labels found for one are assumed for all metrics of its exporter.
 var probes = []string{prometheus.Restarts, prometheus.PodInfo, prometheus.CPUSeconds, prometheus.WorkingSet}
 
 // exporter is "kube" for kube-state-metrics and "container" for the kubelet.
@@ -96,7 +96,8 @@ func exporter(metric string) string {
 	return prefix
 }
 
-// probeSeries is listSeries by range queries for exact names, which every store supports: one metric of each exporter.
+// probeSeries is the fallback for listSeries. It uses range queries for exact metric names, which every server supports, until one
+// metric of each exporter has data.
 func probeSeries(ctx context.Context, server Server, w prometheus.Window, subject prometheus.Subject) (series []map[string]string, warning string, err error) {
 	answered := map[string]bool{}
 	for _, name := range probes {

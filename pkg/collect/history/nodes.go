@@ -10,10 +10,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/prometheus"
 )
 
-// maxNodes bounds the nodes whose history is read for the pods that ended on them.
+// maxNodes limits how many nodes of terminated pods have their history read.
 const maxNodes = 100
 
-// ReadNodes asks a server about nodes that are gone, and their pods. It returns files by their paths in a bundle, either all or none.
+// ReadNodes queries a server for deleted nodes and their pods. It returns the responses by bundle path, or an error if any query
+// fails.
 func ReadNodes(ctx context.Context, server Server, w prometheus.Window, nodes, match []string) (map[string][]byte, error) {
 	return readController(ctx, server, prometheus.NodesIndexFile, w, prometheus.NodeQueries(w, nodes, true, match),
 		func(file func(string) ([]byte, error), since time.Duration, until time.Time) (*prometheus.Nodes, error) {
@@ -49,7 +50,7 @@ func (a Answers) addNodes(ctx context.Context, server Server, index prometheus.I
 	}
 }
 
-// leftNodes are the nodes of the pods whose series have ended, the most recent first.
+// leftNodes returns the nodes of the pods whose series have ended, most recent first.
 func (a Answers) leftNodes(index prometheus.Index) []string {
 	last := map[[3]string]time.Time{} // by node, pod and UID
 	for _, q := range index.Queries {

@@ -26,15 +26,15 @@ import (
 const (
 	// parallel bounds the concurrent queries: by default Prometheus runs 20 for all its clients.
 	parallel = 6
-	// maxSeries bounds what a server is asked to list.
+	// maxSeries is the limit of a series request.
 	maxSeries = 200_000
-	// maxPeers bounds the pods that are read only to compare one with them.
+	// maxPeers is the largest number of peer pods that are read for comparison. With more, peers are skipped.
 	maxPeers = 100
 )
 
 // Server is a Prometheus-compatible server.
 type Server struct {
-	// Name is for people, without credentials.
+	// Name is the display name. It contains no credentials.
 	Name string
 	// Get reads a path of its API, such as /api/v1/series.
 	Get func(ctx context.Context, path string, query url.Values) ([]byte, error)
@@ -60,7 +60,7 @@ func (e *StatusError) Error() string {
 type Ask struct {
 	prometheus.Window
 	Subjects []prometheus.Subject
-	// UIDs are those of the current pods. They distinguish them from pods of the same name in other clusters.
+	// UIDs identify the current pods, to distinguish them from pods of the same name in other clusters.
 	UIDs map[types.UID]bool
 	// Metrics are those that are wanted.
 	Metrics []prometheus.Metric
@@ -201,8 +201,8 @@ func withHint(err error) error {
 	return status
 }
 
-// Sum reads day after day and adds to sums, so that what is kept does not grow with the days. After a [prometheus.PartialError] the sums are
-// there, and may be too low.
+// Sum queries one day at a time and adds it to the totals, so that memory does not grow with the time range. After a
+// [prometheus.PartialError] the totals are usable, but may be too low.
 func Sum(ctx context.Context, server Server, ask Ask, to prometheus.Totals) error {
 	ask.Metrics = prometheus.TotalMetrics()
 	hasData := false
@@ -240,7 +240,7 @@ func Sum(ctx context.Context, server Server, ask Ask, to prometheus.Totals) erro
 	return nil
 }
 
-// isOnly reports whether a partial response is all that is wrong.
+// isOnly reports whether err is a partial response and nothing else, and if so sets partial.
 func isOnly(err error, partial **prometheus.PartialError) bool {
 	for {
 		joined, ok := err.(interface{ Unwrap() []error })

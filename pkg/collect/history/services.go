@@ -13,7 +13,7 @@ import (
 // chart identifies a kind of server by the labels of its Service.
 type chart struct {
 	labels map[string]string
-	// path is where its API begins.
+	// path is the URL prefix of its API.
 	path string
 }
 
@@ -40,7 +40,7 @@ var charts = []chart{
 	{labels: map[string]string{"app.kubernetes.io/name": "mimir", "app.kubernetes.io/component": "query-frontend"}, path: "/prometheus"},
 }
 
-// Selectors find the services of all charts, by one request each.
+// Selectors returns label selectors that together match the Services of all known charts. Each needs one list request.
 func Selectors() []string {
 	values := map[string][]string{}
 	var keys []string
@@ -70,7 +70,7 @@ func Selectors() []string {
 type Service struct {
 	types.NamespacedName
 	Port corev1.ServicePort
-	// Path is where its API begins.
+	// Path is the URL prefix of its API.
 	Path string
 	// Selector finds the pods behind it.
 	Selector map[string]string
@@ -90,7 +90,7 @@ func (s Service) TLS() bool {
 	return strings.Contains(s.Port.Name, "https") || s.Port.Port == 443 || openShiftWebPort
 }
 
-// Proxied is its path through the API server.
+// Proxied returns the path of the Service's API through the API server's proxy.
 func (s Service) Proxied() string {
 	name := s.Name + ":" + strconv.Itoa(int(s.Port.Port))
 	if s.TLS() {
@@ -102,7 +102,7 @@ func (s Service) Proxied() string {
 // ports are the usual names and numbers of the API port, in order of preference.
 var ports = []string{"http-web", "web", "http-query", "query", "http", "http-metrics", "https", "9090", "9091", "10902", "8429", "8428", "8481", "80", "8080"}
 
-// Find returns the Services that look like such a server, the best first.
+// Find returns the Services that look like a Prometheus-compatible server, in order of preference.
 func Find(services []corev1.Service) []Service {
 	type ranked struct {
 		Service

@@ -15,7 +15,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// Credentials are for the server that is named, and for no other.
+// Credentials are sent only to the server that the user named.
 type Credentials struct {
 	Header http.Header
 	// TokenFile has a bearer token, BasicFile USER:PASSWORD.
@@ -24,7 +24,7 @@ type Credentials struct {
 	CAFile string
 }
 
-// AtURL is the server at an address, with the path that its API has there.
+// AtURL returns the server at a URL, which includes the path prefix of its API.
 func AtURL(address string, with Credentials) (Server, error) {
 	base, err := url.Parse(address)
 	if err != nil || !isHTTPURL(base) {
@@ -88,7 +88,7 @@ func AtURL(address string, with Credentials) (Server, error) {
 
 func isHTTPURL(u *url.URL) bool { return (u.Scheme == "http" || u.Scheme == "https") && u.Host != "" }
 
-// Through is the server whose API begins at root for a client. Prepare adds what each request needs; nil is nothing.
+// Through returns a server that is queried with client at the base URL root. prepare, if not nil, modifies each request.
 func Through(client *http.Client, name, root string, prepare func(*http.Request)) Server {
 	return Server{Name: name, Get: func(ctx context.Context, path string, query url.Values) ([]byte, error) {
 		ask := func(method, target, body string) ([]byte, error) {
@@ -126,7 +126,7 @@ func secret(file string) (string, error) {
 	return text, nil
 }
 
-// answer makes a request and reads the answer whole.
+// answer sends a request and returns the whole response body. A status other than 2xx is a [StatusError].
 func answer(client *http.Client, req *http.Request) ([]byte, error) {
 	resp, err := client.Do(req)
 	if err != nil {

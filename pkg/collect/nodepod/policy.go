@@ -10,7 +10,8 @@ var policyPreamble = regexp.MustCompile(`^.*?denied (?:the )?request:?`)
 
 const otherNamespace = "try --node-pod-namespace with an exempt namespace"
 
-// policyAdvice maps what a policy objects to onto the way around it. The first match wins: no flag but --via removes the host mounts.
+// policyAdvice maps an admission policy's message to a workaround. The first match wins, and host mounts come first because only
+// --via avoids them.
 var policyAdvice = []struct {
 	objection *regexp.Regexp
 	advice    string
@@ -32,7 +33,7 @@ func policyReason(message string) string {
 	return message
 }
 
-// adviceOnPolicy names the flag that answers a policy's objection.
+// adviceOnPolicy suggests the flag that gets a debug pod past the admission policy that rejected it.
 func adviceOnPolicy(o Options, message string) string {
 	reason := strings.ToLower(policyReason(message))
 	for _, p := range policyAdvice {

@@ -19,8 +19,8 @@ func zeroRequests() corev1.ResourceList {
 	return corev1.ResourceList{corev1.ResourceCPU: resource.Quantity{}, corev1.ResourceMemory: resource.Quantity{}, corev1.ResourceEphemeralStorage: resource.Quantity{}}
 }
 
-// requests are those of a debug pod. With zero requests it displaces no pod, and is the first to be OOM-killed. A critical pod always has
-// zero requests: see [Critical].
+// requests returns a debug pod's resource requests. With zero requests it displaces no pod, and is the first to be OOM-killed. A
+// critical pod always has zero requests: see [Critical].
 func requests(o Options, r Run) corev1.ResourceList {
 	if r.AsksNothing || Critical(o.PriorityClass) {
 		return zeroRequests()
@@ -41,7 +41,7 @@ type Room struct {
 	pods        int64
 }
 
-// NewRoom is that of a node without pods.
+// NewRoom returns the capacity of a node with no pods counted yet.
 func NewRoom(node *corev1.Node) *Room {
 	return &Room{allocatable: node.Status.Allocatable, taken: map[corev1.ResourceName]int64{}}
 }
@@ -54,12 +54,12 @@ func (r *Room) Take(pod *corev1.Pod) {
 	r.pods++
 	for name, quantity := range podresource.PodRequests(pod, podresource.PodResourcesOptions{UseStatusResources: true}) {
 		if n := amount(name, quantity); n > 0 {
-			r.taken[name] = max(r.taken[name]+n, r.taken[name]) // which cannot overflow into free room
+			r.taken[name] = max(r.taken[name]+n, r.taken[name]) // max guards against overflow
 		}
 	}
 }
 
-// amount counts CPUs in thousandths.
+// amount returns millicores for CPU, and the plain value for other resources.
 func amount(name corev1.ResourceName, q resource.Quantity) int64 {
 	if name == corev1.ResourceCPU {
 		return q.MilliValue()
@@ -113,7 +113,7 @@ func shown(name corev1.ResourceName, n int64) string {
 // Left describes the resources that are insufficient for a debug pod, or is "" if it fits.
 func (r *Room) Left() string { return strings.Join(r.lacks(), " and ") }
 
-// Unadmitted returns the resource for lack of which the kubelet rejected a pod, or "".
+// Unadmitted returns the insufficient resource for which the kubelet rejected a pod, or "".
 func Unadmitted(pod *corev1.Pod) corev1.ResourceName {
 	wasStarted := len(pod.Status.ContainerStatuses) > 0 && pod.Status.ContainerStatuses[0].State.Terminated != nil
 	if pod.Status.Phase != corev1.PodFailed || wasStarted {

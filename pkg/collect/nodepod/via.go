@@ -22,8 +22,7 @@ type Via struct {
 
 const viaForm = "ds/NAMESPACE/NAME or pod/NAMESPACE/NAME"
 
-// ParseVia reads "ds/NAMESPACE/NAME" or "pod/NAMESPACE/NAME", also without the
-// namespace, and with the other names that the API has for the two kinds.
+// ParseVia parses "ds/NAMESPACE/NAME" or "pod/NAMESPACE/NAME". The namespace is optional, and other names of the two kinds work too.
 func ParseVia(text string) (Via, error) {
 	parts := strings.Split(text, "/")
 	if len(parts) < 2 || len(parts) > 3 || slices.Contains(parts, "") {
@@ -43,7 +42,7 @@ func ParseVia(text string) (Via, error) {
 	return v, nil
 }
 
-// String is as [ParseVia] reads it.
+// String returns the form that [ParseVia] accepts.
 func (v Via) String() string {
 	kind := "pod"
 	if v.DaemonSet {
@@ -77,7 +76,7 @@ type View struct {
 	sees      int    // of the paths that a debug pod mounts
 }
 
-// needed is what a view has to show at least.
+// needed are the host paths that a container must mount to be a View.
 var needed = []string{"/proc", "/sys/fs/cgroup"}
 
 // Views returns a pod's containers that mount the node's files, those with the most paths first. They may lack a shell.
@@ -92,7 +91,7 @@ func Views(spec *corev1.PodSpec) []View {
 	for _, c := range spec.Containers {
 		var best *View
 		for _, m := range c.VolumeMounts {
-			// The node's / is where a folder of the node is mounted under its own path.
+			// If a host path is mounted at PREFIX/<host path>, PREFIX stands for the node's root.
 			root, ok := strings.CutSuffix(path.Clean(m.MountPath), strings.TrimSuffix(hostPaths[m.Name], "/"))
 			if hostPaths[m.Name] == "" || !ok {
 				continue
@@ -145,7 +144,7 @@ type agent struct {
 	sees int
 }
 
-// Add adds a pod of the node if it is one.
+// Add adds a running pod that mounts the node's files, unless it is one of the plugin's debug pods.
 func (a *Agents) Add(pod *corev1.Pod) {
 	if pod.Status.Phase != corev1.PodRunning || Ours(pod) {
 		return

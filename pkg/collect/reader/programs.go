@@ -18,7 +18,7 @@ var (
 	reduceRules string
 )
 
-// Bounds of what is read of programs on one node.
+// Limits on the process data that is read on one node.
 const (
 	maxPrograms     = 256
 	maxThreads      = 2048
@@ -40,7 +40,7 @@ type Programs struct {
 	ThreadPause time.Duration
 }
 
-// files are the patterns of what the script may send for them.
+// files returns the path patterns that the script may send for the selected processes.
 func (p Programs) files() []string {
 	if request(p.IDs) == "" {
 		return nil
@@ -62,7 +62,7 @@ func (o Options) programScript() string {
 		strings.ReplaceAll(request(p.IDs), " ", "|"), p.ThreadPause/time.Second, maxPrograms, maxThreads, maxCommandBytes, reduce) + programFunctions
 }
 
-// allowlist is the runtime table in awk.
+// allowlist renders the table of known runtimes and their settings as an awk BEGIN block.
 func allowlist() string {
 	forms := map[program.Form]string{program.Option: "option", program.Joined: "joined", program.Switch: "switch"}
 	var b strings.Builder

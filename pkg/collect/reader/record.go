@@ -16,7 +16,7 @@ func recordScript() string {
 	return fmt.Sprintf("recorded='%s'\n", strings.Join(recorded, "\n")) + recordFunctions
 }
 
-// recordedFiles are the patterns of what the script may send of processes.
+// recordedFiles returns the path patterns of the process files that the script may send.
 func (p Programs) recordedFiles() []string {
 	files := []string{"proc/[0-9]*/cgroup", "proc/[0-9]*/status"}
 	if p.CommandLines {
@@ -25,7 +25,7 @@ func (p Programs) recordedFiles() []string {
 	return files
 }
 
-// Detail is what a sample of [Samples.Record] has beside the cgroups that the script already knows.
+// Detail selects what a sample of [Samples.Record] reads in addition to the cgroups that the script has already located.
 type Detail struct {
 	// Locate searches the node for the pods' cgroups. It is needed whenever the pods change.
 	Locate bool
@@ -35,7 +35,7 @@ type Detail struct {
 	Status bool
 }
 
-// Record is a quick sample of a few pods, by UID. Its clocks have only the uptime. An error is the last.
+// Record takes a quick sample of a few pods, by UID. Its clocks have only the uptime. After an error, no more samples can be taken.
 func (s *Samples) Record(pods []string, d Detail) (Reading, error) {
 	uids := strings.ReplaceAll(request(pods), " ", "|")
 	line := "record"

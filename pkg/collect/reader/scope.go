@@ -13,23 +13,22 @@ import (
 type Scope string
 
 const (
-	// Whole is all that any report looks at, as a bundle has it.
+	// Whole is every file that any report uses. Bundles have this scope.
 	Whole Scope = "whole"
-	// Pods is what reports of [Options.Pods] look at: their cgroups and those above
-	// them whole, and of all others what competes with them.
+	// Pods is for reports on [Options.Pods]: all files of their cgroups and of the parent cgroups, and from other pods only the
+	// files that show contention.
 	Pods Scope = "pods"
-	// Node is what a report of the node or of its placement looks at.
+	// Node is for a report on the node or on its CPU and memory placement.
 	Node Scope = "node"
 	// Container is the cgroup that the script runs in and nothing else.
 	Container Scope = "container"
-	// Table is what tables show, each time that the script is asked: see [Samples].
+	// Table is for tables, which request samples repeatedly: see [Samples].
 	Table Scope = "table"
 )
 
 const groups = "sys/fs/cgroup"
 
-// names are what is read in a scope: names of files, or patterns for both the shell
-// and [path.Match].
+// names lists the files of a scope, as names or as patterns that work in both the shell and [path.Match].
 type names struct {
 	own      []string // of the cgroups of the pods asked for, and of those above all pods
 	beside   []string // of the cgroups of other pods, in each sample
@@ -38,7 +37,7 @@ type names struct {
 	changing []string // of the node, in each sample
 	once     []string // of the node
 	process  []string // of each process in a pod
-	// checkpoint is the device manager's, which the script reduces; "" for none.
+	// checkpoint is the path of the device manager's checkpoint, which the script reduces; "" for none.
 	checkpoint string
 	recorded   []string // of the cgroups in [Samples.Record]
 	programs   []string // of the processes of [Programs], by their whole path
@@ -84,7 +83,7 @@ var (
 		"proc/sys/kernel/pid_max", "proc/sys/kernel/threads-max",
 		"proc/sys/vm/min_free_kbytes", "proc/sys/vm/oom_kill_allocating_task", "proc/sys/vm/overcommit_memory",
 		"proc/sys/vm/panic_on_oom", "proc/sys/vm/swappiness",
-		// A node on cgroup v1 is known by these.
+		// These identify a cgroup v1 node.
 		"sys/fs/cgroup/unified/cgroup.controllers", "sys/fs/cgroup/*/notify_on_release",
 	}
 	process = []string{"cgroup", "oom_score", "oom_score_adj", "schedstat", "status"}
@@ -97,13 +96,13 @@ var lists = map[Scope]names{
 	},
 	Pods: {
 		own: slices.Concat(counters, states), levels: "1",
-		// Who competes for CPUs, and what the kubelet ranks pods by before it evicts one.
+		// These show CPU contention, and the usage by which the kubelet ranks pods for eviction.
 		beside:   []string{"cpu.stat", "cpu.idle", "cpu.weight", "cpuset.cpus.effective", "memory.current", "memory.stat"},
 		changing: changing, once: machine, process: process,
 	},
 	Node: {
 		own: slices.Concat(counters, states), levels: "1",
-		// Which CPUs and whose memory containers have, and what they lose together.
+		// These show each container's CPUs and NUMA memory, and whether its processes are OOM-killed as a group.
 		beside:   []string{"cpuset.cpus", "cpuset.cpus.effective", "cpuset.mems.effective", "memory.current", "memory.numa_stat", "memory.oom.group", "memory.stat"},
 		changing: changing, once: machine, process: process,
 	},
@@ -126,7 +125,7 @@ func (s Scope) Beside() []string {
 	return nil
 }
 
-// function names files for the script.
+// function is a named list of files for the script.
 type function struct {
 	name  string
 	files []string
@@ -136,7 +135,7 @@ func (n names) functions() []function {
 	return []function{{"own", n.own}, {"beside", n.beside}, {"later", n.later}, {"changing", n.changing}, {"once", n.once}, {"process", n.process}}
 }
 
-// names are the files of the scope, those of the kubelet where it has them.
+// names returns the files to read for these options, with kubelet files under the node's actual kubelet root directory.
 func (o Options) names() names {
 	n := lists[o.Scope]
 	if o.Devices && len(n.process) > 0 {
