@@ -13,7 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// showsPods reports whether the pods of a node matter more than the finding that leads: it has no current fault of its own.
+// showsPods reports whether a node's pods matter more than its lead finding, because the node has no current fault of its own.
 func showsPods(lead check.Finding) bool {
 	minor := lead.Past || lead.Code == report.NodeImpaired || lead.Code.Has(report.EndsPod)
 	return lead.Code.Has(report.Coverage) || (minor && lead.Severity == report.Info)
@@ -62,8 +62,8 @@ func podsBeforeMinor(n *facts.Node, findings []check.Finding) []check.Finding {
 	return findings
 }
 
-// podProblems are the most severe finding about the resources of each pod, the worst first. A loop can leave thousands of rejected
-// pods, so not all of them are asked. Their cgroups and events are not used, because a question about a node does not read them.
+// podProblems returns the most severe resource finding of each pod, the worst first. A controller can leave thousands of rejected pods, so
+// not all are checked. Their cgroups and events are not used, because a question about a node does not read them.
 func podProblems(n *facts.Node) (out []check.Finding) {
 	const maxEnded = 30
 	ended := map[string]int{}

@@ -19,14 +19,13 @@ type Removal struct {
 	explainer *answers.Cluster
 }
 
-// ReadRemoval reads what may remove the nodes of a snapshot, for options that are
-// the same but for it.
+// ReadRemoval reads the autoscaler state of a snapshot. The result can be reused as Options.Removal if the other options stay the same.
 func ReadRemoval(s *snapshot.Snapshot, o Options) *Removal {
 	c := scaledown.Read(s, moment(s, o), &gap.Log{}, o.Shrink)
 	return &Removal{Cluster: c, explainer: answers.Of(c)}
 }
 
-// removal is what was read or is now, with a question's own log of gaps.
+// removal returns o.Removal, or reads it if it is nil, and makes it record its gaps in the given log.
 func (o Options) removal(s *snapshot.Snapshot, gaps *gap.Log) *Removal {
 	r := o.Removal
 	if r == nil {

@@ -25,9 +25,9 @@ import (
 const (
 	// recordedPods bounds the debug pods of a wait. One run is enough.
 	recordedPods = 3
-	// maxMissedRuns may end without a sample before a wait gives up. The first may have begun before the debug pod.
+	// maxMissedRuns is how many runs may end unsampled before a wait gives up. The first may have begun before the debug pod.
 	maxMissedRuns = 2
-	// maxSettling readings wait for the peak of a run that has ended.
+	// maxSettling is how many readings to wait for the peak of a run that has ended.
 	maxSettling = 2
 )
 
@@ -76,7 +76,7 @@ type WaitProgress struct {
 	Running []string
 	// Hurried: a new pod may start at any moment.
 	Hurried bool
-	// Text is a line for someone who waits. Phase changes when it shows more than the passing of time.
+	// Text is the progress line. Phase changes when Text changes in more than its times.
 	Text, Phase string
 	// Late is the time until the next start, if that is known and later than the wait.
 	Late time.Duration
@@ -84,7 +84,7 @@ type WaitProgress struct {
 	RunNow change.Steps
 }
 
-// Observe takes in the subject and its pods. left is the time that remains.
+// Observe records the subject and its pods, and returns the progress. left is the time that remains.
 func (w *Wait) Observe(s *snapshot.Snapshot, left time.Duration) (WaitProgress, error) {
 	object, pods, err := subjectOf(s, &w.of)
 	if err != nil {
@@ -142,8 +142,8 @@ func (w *Wait) counts(container string) bool {
 	return len(w.failing) == 0 || slices.Contains(w.failing, container)
 }
 
-// isAwaited reports whether the end of a run is one to stop at. A pod's deletion, and the success of an init container that never
-// failed, are not.
+// isAwaited reports whether the end of this container's run ends the wait. A pod's deletion does not, nor does the success of an init
+// container that never failed.
 func (w *Wait) isAwaited(pod *corev1.Pod, k facts.Container, failed bool) bool {
 	named := w.container != "" || len(w.failing) > 0
 	stoppedFromOutside := pod.DeletionTimestamp != nil || (k.Sidecar && !facts.Active(pod))
@@ -288,7 +288,7 @@ func (w *Wait) describe(p *WaitProgress, n *facts.Node, live []corev1.Pod, recor
 	}
 }
 
-// Sample takes in a snapshot of running pods that no debug pod records.
+// Sample records usage from a snapshot, for running pods that no debug pod records.
 func (w *Wait) Sample(s *snapshot.Snapshot) {
 	pods, _ := s.Pods()
 	pods = slices.DeleteFunc(slices.Clone(pods), func(pod corev1.Pod) bool { return !slices.Contains(w.followed, pod.UID) })

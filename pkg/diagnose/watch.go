@@ -47,7 +47,7 @@ func NewWatch(o WatchOptions) *Watch {
 	return &Watch{&watch.Log{Ref: o.Of, For: o.For, RolloutTimeout: o.RolloutTimeout, RolloutLimit: o.RolloutLimit}}
 }
 
-// Observe takes in the subject, its pods and any history of them. The error says that the subject cannot be verified.
+// Observe records the subject, its pods and their history. An error means that the subject cannot be verified.
 func (w *Watch) Observe(s *snapshot.Snapshot) error {
 	o, pods, err := subjectOf(s, &w.log.Ref)
 	if err == nil {
@@ -59,10 +59,10 @@ func (w *Watch) Observe(s *snapshot.Snapshot) error {
 	return err
 }
 
-// Sample takes in the usage of the pods, after [Watch.Observe].
+// Sample records the usage of the pods. Call it after [Watch.Observe].
 func (w *Watch) Sample(s *snapshot.Snapshot) { w.log.Sample(s) }
 
-// Record takes in the runs that were recorded up to the snapshot of [Watch.Observe], and returns the pods to record next.
+// Record adds the runs that were recorded up to the snapshot of [Watch.Observe], and returns the pods to record next.
 func (w *Watch) Record(s *snapshot.Snapshot, recorder *runs.Recorder) []corev1.Pod {
 	pods, _ := s.Pods()
 	recorder.Observe(pods, s.Manifest().CapturedAt)
@@ -70,8 +70,8 @@ func (w *Watch) Record(s *snapshot.Snapshot, recorder *runs.Recorder) []corev1.P
 	return w.log.ToRecord(pods, WatchedPods)
 }
 
-// Inspect takes in the snapshot that was read for [WatchProgress.Explain]. It can show that growth is a heap or cache that fills, and so
-// that the watch is not done.
+// Inspect adds the snapshot that was read for [WatchProgress.Explain]. It can show that growth comes from a heap or cache that is still
+// filling, so that the watch is not done.
 func (w *Watch) Inspect(s *snapshot.Snapshot) { w.log.Inspect(s) }
 
 // WatchProgress is how far a watch is.
@@ -84,7 +84,7 @@ type WatchProgress struct {
 	Sample, Explain []string
 	// Hurried: a container may finish within seconds.
 	Hurried bool
-	// Phase changes when Text shows more than the passing of time. Extension is why the watch takes longer than usual, or "".
+	// Phase changes when Text changes in more than its times. Extension is why the watch takes longer than usual, or "".
 	Phase, Extension string
 	// Elapsed is the time since the first snapshot. The watch is done when it reaches Bound, which Plan puts into a sentence.
 	Elapsed, Bound time.Duration

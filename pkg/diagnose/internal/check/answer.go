@@ -10,7 +10,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Draft is the finding that leads, as the answer will show it. It is a copy that a question may reword.
+// Draft is a copy of the lead finding, which a question may reword before it becomes the answer.
 type Draft struct {
 	Finding
 	// About names the subject, and Status is what kubectl shows of it.
@@ -51,7 +51,7 @@ func (d *Draft) ShowFirst(figure report.Figure) {
 	d.Figures = append([]report.Figure{figure}, report.Figures(d.Figures).Top(report.MaxFigures-1)...)
 }
 
-// NewAnswer builds every answer.
+// NewAnswer builds the answer from a draft. All answers are built here.
 func NewAnswer(d Draft) *report.Answer {
 	lacking := d.Code
 	if d.Role == report.RoleUnknown && d.Code.Group() != report.GroupShrinking {

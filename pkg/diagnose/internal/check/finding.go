@@ -16,7 +16,7 @@ func NewFinding(code report.Code, confidence report.Confidence, subject report.S
 	return Finding{Finding: report.NewFinding(code, confidence, subject, summary, because...)}
 }
 
-// Output is what a report has of the findings.
+// Output converts findings to their form in a report.
 func Output(findings []Finding) []report.Finding {
 	if findings == nil {
 		return nil
@@ -28,7 +28,7 @@ func Output(findings []Finding) []report.Finding {
 	return out
 }
 
-// Output is what a report has of the finding.
+// Output converts the finding to its form in a report.
 func (f Finding) Output() report.Finding {
 	for _, r := range f.Remedies {
 		f.Finding.Remedies = append(f.Finding.Remedies, r.Output())

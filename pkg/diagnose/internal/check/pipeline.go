@@ -32,7 +32,7 @@ func (q Question) Findings() []Finding {
 	return findings
 }
 
-// Ranked takes the steps up to the choice of the lead, which is -1 without a finding.
+// Ranked returns the findings and the index of the lead finding, which is -1 if there are none.
 func (q Question) Ranked() ([]Finding, int) {
 	findings := q.Findings()
 	if len(findings) == 0 {
@@ -49,7 +49,7 @@ func (q Question) Ranked() ([]Finding, int) {
 	return findings, lead
 }
 
-// Answer takes all steps. The answer is nil without a finding.
+// Answer runs all steps. The answer is nil if there are no findings.
 func (q Question) Answer() ([]Finding, *report.Answer) {
 	findings, lead := q.Ranked()
 	if lead < 0 {

@@ -39,8 +39,7 @@ func Apply[S any](rules []Rule[S], subject S) []Finding {
 	return out
 }
 
-// Registry returns the function with which a rule's file adds the rule to lists. They stay in the order of the catalogue,
-// so that no result depends on the names of files.
+// Registry returns a function that adds a rule to the lists. The lists stay in catalogue order, so that no result depends on file names.
 func Registry[S any](lists ...*[]Rule[S]) func(find func(S) []Finding, codes ...report.Code) {
 	return RegistryOf(func(s S) S { return s }, lists...)
 }

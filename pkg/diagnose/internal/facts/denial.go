@@ -12,7 +12,7 @@ import (
 
 // Denial is the API server's rejection of a pod or a workload.
 type Denial struct {
-	// By names the policy, and Says has its own words, on one line.
+	// By names the policy, and Says is its message, on one line.
 	By, Says              string
 	ByQuota, ByLimitRange bool
 	// Lasting: the same request will be rejected again, until the policy changes.
@@ -37,7 +37,7 @@ func (d Denial) AboutAmounts() bool {
 	return d.ByQuota || d.ByLimitRange || d.Reason == "QuotaRequiresResources" || (ownWords && namesAmounts().MatchString(d.Says))
 }
 
-// WebhookDown reports whether the API server could not ask a webhook that must admit the request.
+// WebhookDown reports whether the API server could not call a webhook that must admit the request.
 func (d Denial) WebhookDown() bool {
 	return slices.Contains([]report.Reason{"WebhookServiceNotFound", "WebhookCertificateInvalid", "WebhookUnavailable"}, d.Reason)
 }
@@ -48,7 +48,7 @@ var CreationErrors = signatures.Load("pod-creation")
 // denialPrefix is what a controller and the API server put before a policy's own words.
 var denialPrefix = lazyregexp.New(`^.{0,1000}?denied (?:the )?request: ?|^.{0,700}?" is (?:forbidden|invalid): `)
 
-// DenialOf reads a message of the API server, or a controller's event that quotes one.
+// DenialOf parses a message of the API server, or a controller's event that quotes one.
 func DenialOf(message string) Denial {
 	message = strings.Join(strings.Fields(message), " ")
 	d := Denial{By: "the API server", Says: cmp.Or(denialPrefix().ReplaceAllString(message, ""), message)}

@@ -35,7 +35,7 @@ const (
 	ExceedsNUMANode report.Reason = "ExceedsNUMANode"
 )
 
-// Misfit is one reason why a node does not take a pod.
+// Misfit is one reason why a pod does not fit on a node.
 type Misfit struct {
 	Predicate Predicate
 	// Insufficient is set for NodeResources, Taint for TaintToleration, and Port for NodePorts.
@@ -49,8 +49,8 @@ type Misfit struct {
 // ExcludesNode reports whether the node's own labels, taints or name rule it out, whatever runs on it.
 func (m Misfit) ExcludesNode() bool { return m.Predicate != NodeResources && m.Holder == nil }
 
-// Filter lists every reason why a node does not take a pod, by the profile of [SchedulerFit] or [KubeletFit]. It sees one
-// node, so it leaves out pod affinity, topology spread, volumes, and anti-affinity with pods on other nodes.
+// Filter lists every reason why a pod does not fit on a node, by the profile of [SchedulerFit] or [KubeletFit]. It sees one node, so it
+// leaves out pod affinity, topology spread, volumes, and anti-affinity with pods on other nodes.
 func Filter(pod *corev1.Pod, node Fit) []Misfit {
 	kubelet := node.profile == kubeletProfile
 	if os := pod.Spec.OS; kubelet && os != nil && os.Name != corev1.Linux {
@@ -82,7 +82,7 @@ func Filter(pod *corev1.Pod, node Fit) []Misfit {
 	return out
 }
 
-// Replicas is how many copies of a pod the node takes, and what stops one more.
+// Replicas returns how many copies of a pod fit on the node, and why one more does not.
 func Replicas(pod *corev1.Pod, node Fit) (int64, Misfit) {
 	misfits := Filter(pod, node)
 	if i := slices.IndexFunc(misfits, func(m Misfit) bool { return m.Predicate != NodeResources }); i >= 0 {

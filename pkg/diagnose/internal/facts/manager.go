@@ -82,7 +82,7 @@ func (m Manager) Known() bool { return m.Tool != "" || m.Owner != nil }
 // Release names the tool's own object, such as "Helm release shop".
 func (m Manager) Release() string { return m.release }
 
-// OwnerIsGenerated reports whether a change belongs in another object than the owner, such as a Knative Service or a Subscription.
+// OwnerIsGenerated reports whether a change belongs in an object other than the owner, such as a Knative Service or a Subscription.
 func (m Manager) OwnerIsGenerated() bool { return m.editable != "" || m.Tool == OLM }
 
 // SyncsManifests reports whether a GitOps tool applies the object, which may come from a chart.
@@ -90,7 +90,7 @@ func (m Manager) SyncsManifests() bool {
 	return m.Tool == ArgoCD || m.Tool == Flux || m.Tool == configSync || m.Tool == fleet
 }
 
-// Source describes where to edit the object, "" if a kubectl command lasts.
+// Source describes where to edit the object. It is "" if nothing is known to revert a change made with kubectl.
 func (m Manager) Source(object string) string {
 	switch {
 	case !m.Known():
@@ -105,7 +105,7 @@ func (m Manager) Source(object string) string {
 	return m.place() + ", which manages " + object
 }
 
-// place is where the manager takes an object from.
+// place names where the manager reads the object's definition.
 func (m Manager) place() string {
 	switch {
 	case m.Tool == OLM:
@@ -234,7 +234,7 @@ var podCreators = []struct{ label, value, where string }{
 	{"spark-role", "", "the settings of the Spark application"},
 }
 
-// MadeBy describes where a program takes its pods from, "" where none is known.
+// MadeBy names where to configure a pod that a known program, such as GitLab Runner, creates without a controller. It is "" otherwise.
 func MadeBy(pod *corev1.Pod) string {
 	if metav1.GetControllerOfNoCopy(pod) != nil {
 		return ""

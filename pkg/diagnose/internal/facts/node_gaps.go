@@ -13,9 +13,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// KubeletFix closes a gap of what the kubelet serves: a right only where that is
-// what was missing, or where nobody asked. Of an answer that makes no sense
-// nothing is known to help.
+// KubeletFix says how to get data that a kubelet endpoint did not return. It names the RBAC permission only if the request was forbidden or
+// never sent. It is "" if nothing is known to help, as for a malformed response.
 func KubeletFix(err error, endpoint string) string {
 	var gap *snapshot.GapError
 	switch reason := snapshot.Reason(err); {
@@ -51,7 +50,7 @@ func (n *Node) noteKernelLogGap(file string, err error) {
 	}
 }
 
-// readProcesses notes a gap if the collector recorded that the node hid them, which it does at the folder of PID 1.
+// readProcesses reads the node's processes. It notes a gap if the node hid them, which the collector records at /proc/1.
 func (n *Node) readProcesses() ([]cgroup.Process, error) {
 	all, err := cgroup.Processes(n.FS)
 	if len(all) == 0 {
@@ -63,8 +62,8 @@ func (n *Node) readProcesses() ([]cgroup.Process, error) {
 	return all, err
 }
 
-// Briefly is the text of an error that follows from a file not read. A long
-// reason stands in the file's own gap, and that of a damaged file needs no path.
+// Briefly shortens an error caused by an unread file. It drops a long detail, which the file's own gap shows, and the path of a damaged
+// file.
 func Briefly(err error) string {
 	const long = 100
 	var gap *snapshot.GapError
@@ -77,8 +76,7 @@ func Briefly(err error) string {
 	return err.Error()
 }
 
-// ManagersFix closes the gaps that keep the kubelet's managers from being
-// replayed: it names nothing that was read.
+// ManagersFix says how to get the data that is still missing to replay the kubelet's resource managers.
 func (n *Node) ManagersFix() string {
 	var fixes []string
 	if fix := KubeletFix(n.ConfigErr, "/configz"); fix != "" {
@@ -100,8 +98,7 @@ func (n *Node) ManagersFix() string {
 	return strings.Join(fixes, ", and ")
 }
 
-// lackContainers notes of which containers a command was to read the own cgroup
-// and could not: the gap of the whole tree does not tell why.
+// lackContainers notes a gap for each container cgroup that could not be read. The gap of the whole tree does not give the reason.
 func (n *Node) lackContainers() {
 	all, _ := n.Snap.Gaps()
 	for _, g := range all {
@@ -116,7 +113,7 @@ func (n *Node) lackContainers() {
 	}
 }
 
-// absent says whether a file was not there to be judged, for whatever reason.
+// IsAbsent reports whether err means that a file is missing or was not read, for any reason.
 func IsAbsent(err error) bool {
 	var gap *snapshot.GapError
 	var unread notReadError

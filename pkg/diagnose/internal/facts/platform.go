@@ -9,7 +9,7 @@ import (
 // Platform is what the node's platform allows.
 func (n *Node) Platform() platform.Platform { return platform.Of(n.Described()) }
 
-// UnknownVersion says that the kubelet's version has no rules of its own here. It is "" if it has, or if the version was not read.
+// UnknownVersion is a note that the rules of another kubelet version are used. It is "" if the version is supported, or was not read.
 func (n *Node) UnknownVersion() string {
 	if !n.RulesKnown || n.RulesExact {
 		return ""

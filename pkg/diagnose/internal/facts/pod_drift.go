@@ -10,7 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// Pending is what a pod lacks of its workload's present template, and so gets when it is replaced.
+// Pending is how a pod differs from its workload's current template: the changes that it gets when it is replaced.
 type Pending struct {
 	Fields []Difference
 	// Unseen: the template has changed, but in nothing that a snapshot keeps.
@@ -41,7 +41,7 @@ func (c *Pod) PendingFor(pod *corev1.Pod, o *Workload) Pending {
 }
 
 // withoutAdditions is the template, with the pod's value wherever the pod lacks what the template sets. Admission and controllers add
-// containers, variables, volumes and tolerations to a pod, so that what the template has dropped cannot be told from those.
+// containers, variables, volumes and tolerations to a pod, and those look the same as items removed from the template.
 func withoutAdditions(pod, template *corev1.PodSpec) *corev1.PodSpec {
 	out := template.DeepCopy()
 	out.InitContainers, out.Containers = asInPod(out.InitContainers, pod), asInPod(out.Containers, pod)

@@ -57,7 +57,7 @@ func Completed(c *facts.Pod, container string, amounts corev1.ResourceRequiremen
 	return containerChange(c, container, amounts.Requests, amounts.Limits).Own
 }
 
-// Recreate is Change for what is decided when a pod is admitted: it never resizes in place, and its values are not lowered.
+// Recreate is Change for values that take effect at pod admission: it never resizes in place, and its values are not lowered.
 func Recreate(c *facts.Pod, container, summary string, requests, limits corev1.ResourceList) check.Remedy {
 	return intent{pod: c, want: containerChange(c, container, requests, limits), summary: summary, newPod: true}.remedy()
 }
@@ -111,7 +111,7 @@ func presentClass(c *facts.Pod) corev1.PodQOSClass {
 	return alloc.QOSClass(c.Object, c.Rules)
 }
 
-// intent is what a rule asks for. It stays with the remedy, so that the check can plan again with other values.
+// intent is the change that a rule requests. It stays with the remedy, so that the check can plan again with other values.
 type intent struct {
 	pod     *facts.Pod
 	want    change.Resources // empty to recreate the pod as it is

@@ -61,7 +61,7 @@ type admission struct {
 	searching bool
 }
 
-// passed names the check that an admitted pod has passed. A quota's denial, even if it is set aside, returns no pod.
+// passed names the check that an admitted pod has passed. A dry run that a quota denies returns no pod, even if the denial is ignored.
 func (a admission) passed() report.CheckName {
 	switch {
 	case a.outcome != outcomeAdmitted:
@@ -161,7 +161,7 @@ func (v verdict) mayCreatePods() bool {
 	return facts.AccessOf(c.Node).Allowed("create", change.Pod(c.Object.Namespace, ""), "") != facts.No
 }
 
-// ask looks up the dry runs of a fix, or only those of some targets, and notes the ones that are still to be made.
+// ask looks up the results of a fix's dry runs, optionally only for some targets, and lists those that have not run yet.
 func (v verdict) ask(only ...dryrun.Target) admission {
 	r, ok := v.dryRun()
 	if !ok {
@@ -199,7 +199,7 @@ func (a *admission) find(c *facts.Pod, r dryrun.Request) *dryrun.Result {
 	return result
 }
 
-// judgePod reads the dry run of the new pod. That of the unchanged pod, the control, shows whether a denial is about the fix.
+// judgePod evaluates the dry run of the new pod. control, the dry run of the unchanged pod, shows whether the fix causes a denial.
 func (a *admission) judgePod(v verdict, result, control *dryrun.Result) {
 	if control == nil {
 		return
@@ -255,7 +255,7 @@ func exceeded(d facts.Denial) policy.Exceeded {
 	return policy.Exceeded{Requested: d.Requested, Used: d.Used, Limited: d.Limited}
 }
 
-// judgeCommand reads the dry run of the fix's own request. A resize is the only one that returns a pod.
+// judgeCommand evaluates the dry run of the fix's own request. Only a resize returns a pod.
 func (a *admission) judgeCommand(v verdict, result *dryrun.Result) {
 	resizes := v.plan.delivery == inPlace
 	a.unanswered = a.unanswered || result.Verdict == dryrun.Forbidden || result.Verdict == dryrun.Failed
@@ -272,7 +272,7 @@ func (a *admission) judgeCommand(v verdict, result *dryrun.Result) {
 	}
 }
 
-// record takes in a result that is no denial.
+// record stores the result of a dry run that was not denied.
 func (a *admission) record(result *dryrun.Result) {
 	a.unanswered = result.Verdict != dryrun.Admitted
 	switch {
@@ -297,8 +297,8 @@ func (a *admission) warn(result *dryrun.Result) {
 	}
 }
 
-// setAside handles a denial that the real pod does not meet, because the old pod is gone by then or the fix raises the bound.
-// ResourceQuota is the last admission plugin, so every policy has admitted a pod that it denies.
+// setAside ignores a denial that will not apply to the real pod, because the old pod is gone by then or the fix raises the bound.
+// ResourceQuota is the last admission plugin, so a pod that it denies has passed every other policy.
 func (a *admission) setAside(v verdict, d facts.Denial) bool {
 	switch raised := v.intent.policies; {
 	case d.ByQuota && exceeded(d).Fits(v.replacement, raised.hardOf(d.Quota)):
@@ -336,7 +336,7 @@ func quoted(d *facts.Denial) string {
 	return `"` + strings.TrimSuffix(check.Cut(d.Says, maxQuoted), ".") + `"`
 }
 
-// violation is the denial as the bound of a fix.
+// violation converts the denial to a policy violation that bounds the fix.
 func (a admission) violation(name corev1.ResourceName) *policy.Violation {
 	if a.replicas > 0 {
 		detail := fmt.Sprintf("has no room for %d pods of that size: it allows %s, and %s is used", a.replicas, a.denial.Limited, a.denial.Used)
@@ -349,7 +349,7 @@ func (a admission) violation(name corev1.ResourceName) *policy.Violation {
 	return &policy.Violation{Reason: DeniedByAdmission, Resource: name, By: a.denial.By, Detail: "denies " + what + ": " + quoted(a.denial)}
 }
 
-// describe says who has checked the new pod, and what nobody has.
+// describe says which checks the new pod passed, and which did not run.
 func (a admission) describe(passed []report.CheckName) string {
 	switch a.passed() {
 	case report.CheckAPIServer:

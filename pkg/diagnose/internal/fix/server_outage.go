@@ -12,7 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// This file decides what a fix needs before it may take a pod away: evidence that the next one is admitted.
+// This file requires evidence that the replacement is admitted before a fix may delete a pod.
 
 // oldPodsGoFirst reports whether running pods are deleted before their replacements are admitted.
 func (v verdict) oldPodsGoFirst() bool {
@@ -24,7 +24,7 @@ func (v verdict) oldPodsGoFirst() bool {
 	return !v.oldPodSurvives || replacesOthers
 }
 
-// takesReadyPod reports whether one of those pods is Ready.
+// takesReadyPod reports whether old pods are deleted first, and one of them is Ready.
 func (v verdict) takesReadyPod() bool { return v.oldPodsGoFirst() && v.anyReady() }
 
 // anyReady reports whether a pod that the fix replaces is Ready. The workload's status also counts pods that were not read.
@@ -37,8 +37,8 @@ func (v verdict) anyReady() bool {
 	return ready > 0 || slices.ContainsFunc(facts.ReplicasOf(c), facts.PodReady)
 }
 
-// withBlocker handles a dry run that failed, or that was denied at any size. Where old pods go first, it rejects the fix. If none of
-// them is Ready, it does so only for a refusal that the controller meets too.
+// withBlocker handles a dry run that failed, or that was denied at any size. It rejects the fix if old pods are deleted first. If none of
+// them is Ready, it does so only for an error that the controller would get too.
 func (v verdict) withBlocker() verdict {
 	a := v.server
 	switch {
@@ -60,7 +60,7 @@ func (v verdict) withBlocker() verdict {
 	return v
 }
 
-// unblocking is the first fix after a refusal that no size avoids. It is false for any other verdict.
+// unblocking is the remedy to apply first when the dry run fails or is denied at any size. It is false for any other rejection.
 func (v verdict) unblocking() (check.Remedy, bool) {
 	var d *facts.Denial
 	var short, bypass string
@@ -85,7 +85,7 @@ func (v verdict) unblocking() (check.Remedy, bool) {
 	return check.Remedy{Short: short, Summary: check.Sentences("Do not restart the pods yet: a new one may not be created.", sentence(v.rejected), cmp.Or(d.Fix, "Correct that first."), next, bypass)}, true
 }
 
-// uncheckedRisk is what to read before a command that takes a Ready pod away without a verdict of the API server.
+// uncheckedRisk is the warning for a command that deletes a Ready pod although the API server has not checked its replacement.
 func (v verdict) uncheckedRisk() string {
 	const risk = "A Ready pod goes first, and admission policies were not checked for the new one."
 	switch a := v.server; {

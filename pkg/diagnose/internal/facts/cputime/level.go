@@ -17,13 +17,12 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// mostActive is how much longer than the sample its periods may add up to: files
-// of one sample are read one after the other.
+// mostActive is the largest plausible ratio of the summed CFS periods to the sample's duration. It exceeds 1 because the files of a sample
+// are read one after the other.
 const mostActive = 1.5
 
-// Level is the CPU controller of one cgroup on a container's way to the
-// root: its quota, and what its counters say between the two samples, or since
-// the group was made where there is one reading only.
+// Level is the CPU controller of a container's cgroup or of one of its ancestors: its quota, and its counters between the two samples, or
+// since the cgroup was created if there is only one reading.
 type Level struct {
 	Kind  cgroup.Level
 	Name  string // the container's or the pod's name, else the group's path
@@ -31,13 +30,13 @@ type Level struct {
 
 	Max    cgroup.CPUMax
 	MaxErr error
-	// Assumed: cpu.max was not read, and max is what the spec makes it.
+	// Assumed: cpu.max was not read, and Max is derived from the spec.
 	Assumed bool
 	Stat    cgroup.CPUStat // the latest reading
 	// StatErr says why there is none.
 	StatErr error
 
-	// Between are the readings that rate is of.
+	// Between are the two readings from which Rate is computed.
 	Between facts.Readings
 	Rate    cgroup.Throttle
 	// RateErr says why there is no rate: ErrNoSample, cgroup.ErrCounterReset, …
@@ -104,7 +103,7 @@ func (l *Level) noRecentWait() bool {
 	return err == nil && p.Some != nil && p.Some.Total > 0 && max(p.Some.Avg10, p.Some.Avg60, p.Some.Avg300) < 0.1
 }
 
-// RateOrLifetime is the counters as they were read: of the sample, or the totals if there is none. Judge throttling by [Level.Measure].
+// RateOrLifetime returns the raw counters of the sample, or the totals if there is no sample. Judge throttling by [Level.Measure].
 func (l *Level) RateOrLifetime() (t cgroup.Throttle, sampled bool) {
 	if l.RateErr == nil {
 		return l.Rate, true
@@ -124,9 +123,8 @@ type Container struct {
 // Own is the level of the container itself.
 func (k *Container) Own() *Level { return k.Levels[0] }
 
-// ReadLevel reads one group's CPU controller. wants are what its files should
-// hold, nil where nothing is written: counters without cpu.max are measured
-// against that.
+// ReadLevel reads one cgroup's CPU controller. wants, which may be nil, returns the expected file values. They supply the quota if cpu.max
+// cannot be read.
 func ReadLevel(n *facts.Node, kind cgroup.Level, name string, g cgroup.Group, wants func() []cgroup.FileValues) *Level {
 	l := &Level{Kind: kind, Name: name, Group: g, node: n}
 	l.Stat, l.StatErr = g.CPUStat()
@@ -184,7 +182,7 @@ func ReadLevel(n *facts.Node, kind cgroup.Level, name string, g cgroup.Group, wa
 	return l
 }
 
-// checkRate refuses a rate that no kernel can have counted.
+// checkRate rejects a rate with more periods than fit into the sample.
 func (l *Level) checkRate() {
 	if l.RateErr == nil && l.Rate.ActiveShare > mostActive && l.Rate.Periods >= cgroup.LeastPeriods {
 		l.RateErr = fmt.Errorf("%s of %s do not fit into %s", check.Plural(l.Rate.Periods, "period"), check.Usec(float64(l.Max.Period)), check.Usec(float64(l.Between.Usec)))
@@ -203,8 +201,8 @@ func noteRateGap(n *facts.Node, l *Level) {
 	}
 }
 
-// rateByKubelet compares the file with the kubelet's reading. Where the two make no
-// rate, the totals of the group's life remain, as with one reading.
+// rateByKubelet computes the rate between cpu.stat and the kubelet's reading. If that fails, the lifetime totals apply, as with one
+// reading.
 func rateByKubelet(n *facts.Node, l *Level, now cgroup.CPUCounters, quota, period uint64) {
 	told := l.Between.Kubelet.CPUStat()
 	toldQuota, toldPeriod, ok := l.Between.Kubelet.CPUMax()
@@ -235,8 +233,7 @@ func resizedSince(n *facts.Node, uid string, then time.Time) bool {
 	return len(events) > 0 && facts.LastSeen(events[len(events)-1]).After(then)
 }
 
-// noteMissingReading notes that a running container has no second reading, though others
-// of the node have the kubelet's.
+// noteMissingReading notes a gap if a container has no second reading, although the kubelet reports other cgroups of the node.
 func noteMissingReading(n *facts.Node, l *Level) {
 	if n.Only == nil || l.Kind != cgroup.Container {
 		return
@@ -263,22 +260,21 @@ func assumedMax(wants []cgroup.FileValues, counted bool) (cgroup.CPUMax, bool) {
 	return cgroup.CPUMax{}, false
 }
 
-// TooFew says that periods were cut short, but so few passed that nothing can
-// be concluded.
+// TooFew reports whether there was throttling, but in a sample with too few periods to judge.
 func TooFew(t cgroup.Throttle) bool {
 	return t.Periods < cgroup.LeastPeriods && t.Throttled > 0
 }
 
 var errMaxChanged = errors.New("cpu.max changed between the samples")
 
-// maxChanged says whether the limit moved between the samples, where both hold it.
+// maxChanged reports whether cpu.max differs between the samples. It is false unless both have the file.
 func (l *Level) maxChanged(n *facts.Node) bool {
 	before, errA := cgroup.Group{FS: n.First.Files, Path: l.Group.Path}.CPUMax()
 	after, errB := cgroup.Group{FS: n.Last.Files, Path: l.Group.Path}.CPUMax()
 	return errA == nil && errB == nil && before != after
 }
 
-// Label names a level for a reader.
+// Label is the display name of the level.
 func (l *Level) Label() string {
 	switch l.Kind {
 	case cgroup.Container:

@@ -9,9 +9,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 )
 
-// SwapRoom is how many bytes of the group's anonymous memory could still go to
-// swap. The pod's own group has no limit of swap; what is charged there is its
-// containers', so that theirs count.
+// SwapRoom is how many more bytes of the cgroup's anonymous memory could be swapped out. The pod's cgroup has no swap limit, so the room of
+// its containers is summed.
 func SwapRoom(c *facts.Pod, m Group) (room uint64, known bool) {
 	if !m.IsPod(c) {
 		return swapRoomOf(c.Node, m.Group)
@@ -37,8 +36,8 @@ func noSwap(n *facts.Node) bool {
 	return n.ConfigErr == nil && n.Config.MemorySwapBehavior != string(cgroup.LimitedSwap)
 }
 
-// swapRoomOf goes by the group's own limit and by what the node has free. A
-// kernel without swap accounting has no such limit, and its files are absent.
+// swapRoomOf is bounded by the cgroup's swap limit and the node's free swap. A kernel without swap accounting has no such limit, and its
+// files are absent.
 func swapRoomOf(n *facts.Node, g cgroup.Group) (room uint64, known bool) {
 	info, infoErr := cgroup.ReadMeminfo(n.FS)
 	if total, ok := info["SwapTotal"]; infoErr == nil && ok && total == 0 {

@@ -53,7 +53,7 @@ func defaultOf(r program.Runtime, sizer program.Sizer) Value {
 	return v
 }
 
-// sameSetting reports whether two settings decide the same. A program has several pools of threads, but one heap, one cache and one
+// sameSetting reports whether two settings control the same value. A program has several thread pools, but one heap, one cache and one
 // number of workers, whichever flag sets them.
 func sameSetting(a, b program.Setting) bool {
 	single := a.Role == program.HeapMax || a.Role == program.CacheMax || a.Role == program.Workers
@@ -82,8 +82,8 @@ func (p *Profile) AtCap(s program.Setting) program.AtCap {
 	return s.AtCap
 }
 
-// Preferred is the setting of a role to advise where none was seen: the variable of this image's start script, else the row's first
-// that any image takes, else the runtime's.
+// Preferred is the setting to recommend for a role if none is set: the variable of this image's start script, else the application's first
+// setting that works in any image, else the runtime's.
 func (p *Profile) Preferred(role program.Role) (program.Setting, bool) {
 	row, _ := p.Row()
 	if row.Name == "" {

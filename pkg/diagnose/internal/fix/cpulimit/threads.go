@@ -127,7 +127,7 @@ func (r Threads) warned(fix check.Remedy, pool threadPool) check.Remedy {
 	return fix
 }
 
-// poolAbove finds a pool of more than n threads, given that atOnce of them ran together on a node with so many CPUs.
+// poolAbove finds a pool of more than n threads, given that atOnce threads ran in parallel. cpus is the node's CPU count.
 func (r Threads) poolAbove(n, atOnce, cpus int) (threadPool, bool) {
 	var p threadPool
 	for _, s := range r.settings {
@@ -158,7 +158,7 @@ func (r Threads) poolAbove(n, atOnce, cpus int) (threadPool, bool) {
 	return p, false
 }
 
-// Advice says how to set the number of threads, by what the process is.
+// Advice says how to set the number of threads to n in the detected runtime.
 func (r Threads) Advice(n int) string {
 	text := ""
 	if r.profile != nil {

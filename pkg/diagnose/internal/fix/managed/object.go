@@ -75,7 +75,7 @@ func (r *Router) objectOf(step change.Step, subject *facts.Pod) *object {
 	return r.read(target, r.asFacts(cmp.Or(r.snap.Replicas(workload.Subject{Kind: target.Kind, Namespace: target.Namespace, Name: target.Name})...)))
 }
 
-// read takes from the pod, which may be nil, what the snapshot lacks of the object.
+// read loads the target from the snapshot, and fills in missing parts from the pod, which may be nil.
 func (r *Router) read(target change.Object, pod *facts.Pod) *object {
 	o := &object{Object: target}
 	if data, err := r.snap.ObjectJSON(target); err == nil {
@@ -130,7 +130,7 @@ func (o *object) releaseID() report.ReleaseID {
 	return id
 }
 
-// title names what the tool applies.
+// title names the object that the tool applies: the generator if it was read, else the object itself.
 func (o *object) title() string {
 	if o.Generator != nil && o.Generator.Unread == "" {
 		return facts.KindAndName(o.Generator.Object.Kind, o.Generator.Object.Name)
@@ -138,7 +138,7 @@ func (o *object) title() string {
 	return facts.KindAndName(o.Kind, o.Name)
 }
 
-// target describes a container of the object, or with "" the object, to a search.
+// target describes a container, or the whole object if container is "", for a search in chart values.
 func (o *object) target(container string) values.Target {
 	labels := o.Labels
 	t := values.Target{Kind: o.Kind, Name: o.Name, Release: cmp.Or(labels["app.kubernetes.io/instance"], o.release()), Labels: labels, Container: container}

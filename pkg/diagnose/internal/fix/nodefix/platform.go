@@ -35,8 +35,7 @@ func Shell(n *facts.Node, effect change.Effect, scripts ...string) change.Steps 
 	return change.SSH(effect, host, scripts...)
 }
 
-// OnPlatform turns a remedy into advice if the platform does not let the user take one of its steps, or its names are
-// stand-ins, and says why.
+// OnPlatform reduces a remedy to advice, with the reason, if the platform forbids one of its steps or its names are placeholders.
 func OnPlatform(s *snapshot.Snapshot, r check.Remedy) check.Remedy {
 	why := r.Steps.Barred()
 	edits := r.Steps.Edits()

@@ -8,7 +8,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/program"
 )
 
-// immutableRisk says what to do if the edit is in a ConfigMap that takes no change, and is "" otherwise.
+// immutableRisk says what to do if the edit is in an immutable ConfigMap, and is "" otherwise.
 func (e Edit) immutableRisk() string {
 	c := e.profile.Pod
 	if !e.inConfigMap() || c.Snap == nil {

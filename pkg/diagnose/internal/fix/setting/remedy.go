@@ -16,7 +16,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Remedy makes the edit, and sets the container's resources too unless they are empty. goal is a sentence that says what for.
+// Remedy makes the edit, and sets the container's resources too unless they are empty. goal is a sentence that states the purpose.
 func (e Edit) Remedy(goal string, resources corev1.ResourceRequirements) check.Remedy {
 	if !e.HasValue() {
 		goal = check.Sentences(goal, check.Sentence(e.Clause())+".")
@@ -65,7 +65,7 @@ func (e Edit) Instead(intro string) check.Remedy {
 
 func (e Edit) inConfigMap() bool { return e.seen != nil && e.seen.Source == profile.ConfigMap }
 
-// risks are what the settings cost, and the companions that the edit leaves to the user.
+// risks are the side effects of the settings, and the related settings that the user must adjust by hand.
 func (e Edit) risks() []string {
 	var out []string
 	if risk := e.immutableRisk(); risk != "" {
@@ -110,7 +110,7 @@ func (e Edit) place() string {
 	return cmp.Or(e.where, "the program's arguments")
 }
 
-// text is an option in the syntax of its place. A line that was seen keeps its spelling.
+// text formats an option as an argument or as a line of a file. An existing line keeps its spelling.
 func (e Edit) text(o Option) string {
 	if f := e.present(o); f != nil && f.Written != "" && f.Form != program.Variable {
 		return program.Rewrite(f.Written, f.Value, o.Value)
@@ -160,7 +160,7 @@ func (e Edit) Clause() string {
 	return fmt.Sprintf("set %s in %s%s", strings.Join(texts, " "), e.place(), e.condition)
 }
 
-// instruction is the manual step. A line of a ConfigMap is quoted as it is, and as it must be.
+// instruction is the manual step. For a ConfigMap it quotes the old and the new line.
 func (e Edit) instruction() string {
 	if !e.inConfigMap() {
 		return check.Sentence(e.Clause()) + "."
@@ -198,7 +198,7 @@ func (e Edit) settings() []report.Setting {
 	return out
 }
 
-// Source says where a flag was found, with the flag.
+// Source names a flag and where it was found.
 func Source(f profile.Flag) string {
 	switch {
 	case f.Source == profile.ConfigMap:
