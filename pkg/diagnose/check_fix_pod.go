@@ -9,8 +9,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/placement"
 )
 
-// checkPodFixes records the outcome of the remedies that change or recreate a pod, and adds what would pass where one does not.
-// Each knows its own pod, which need not be the subject of the report.
+// checkPodFixes checks the remedies that change or recreate a pod, and adds passing alternatives to those that fail. Each remedy has its
+// own pod, which need not be the subject of the report.
 func checkPodFixes(pod *facts.Pod, findings []check.Finding) {
 	placement.CheckSettings(pod, findings)
 	for i, f := range findings {

@@ -50,12 +50,12 @@ func useOf(g snapshot.FailedRead) readUse {
 	return readUses[strings.TrimSuffix(path.Base(g.Path), path.Ext(g.Path))]
 }
 
-// withFailedReads lists in a report the failed reads that could have changed it, and withdraws its all-clear if there are any.
+// withFailedReads adds the failed reads that could have changed a report. If there are any, a healthy result becomes unknown.
 func withFailedReads(s *snapshot.Snapshot, r report.Report) report.Report {
 	return dependsOn(r).mark(s, r)
 }
 
-// FailedReadsOfEmptySelection are the failed reads that could have shown a workload whose pods are rejected, if a selection has no report.
+// FailedReadsOfEmptySelection lists, for a selection without a report, the failed reads that could hide a workload with rejected pods.
 func FailedReadsOfEmptySelection(s *snapshot.Snapshot) []report.FailedRead {
 	return dependencies{}.mark(s, report.Report{}).Incomplete
 }
@@ -159,8 +159,8 @@ func (d dependencies) mark(s *snapshot.Snapshot, r report.Report) report.Report 
 	return r
 }
 
-// failedDryRuns are those in a pod's namespace that got no verdict from admission. Like a denied debug pod, one that the user may not
-// make is no failure.
+// failedDryRuns are the dry runs in a pod's namespace that got no verdict from admission. One that RBAC forbids does not count, just as a
+// forbidden debug pod does not.
 func failedDryRuns(s *snapshot.Snapshot, r report.Report) (reads []snapshot.FailedRead) {
 	if r.Kind != report.PodReport {
 		return nil

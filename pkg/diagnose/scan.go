@@ -45,7 +45,7 @@ type scanner struct {
 	hosts map[string]*scannedHost
 	// metrics are parsed once for all hosts.
 	metrics facts.PodMetrics
-	// silent has the time since which each node is not ready. unreached has the pods there that show no other problem.
+	// silent has the time since which each node is not ready. unreached has the pods on those nodes that show no other problem.
 	silent    map[string]time.Time
 	unreached map[string]*unreached
 }
@@ -121,7 +121,7 @@ func (c *scanner) host(name string) *scannedHost {
 	return c.hosts[name]
 }
 
-// report is as much of a pod's report as a row needs. Its ranking and its fix are those of explain.
+// report builds the part of a pod's report that a scan row needs, with the same ranking and fix as explain.
 func (h *scannedHost) report(pod *corev1.Pod, o Options) report.Report {
 	q := podQuestion(facts.NewPod(h.Node, pod), o)
 	q.Gaps = func() []report.Gap {

@@ -7,7 +7,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Incomplete returns the answer of a report with failed reads. A problem stands, and an all-clear is withdrawn.
+// Incomplete returns the answer of a report with failed reads. A problem is still reported, but a healthy result becomes unknown.
 func Incomplete(r report.Report) *report.Answer {
 	if r.Answer == nil {
 		return nil

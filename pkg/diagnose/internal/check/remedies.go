@@ -9,7 +9,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// assurance is how much is known of a remedy's effect, the most first.
+// assurance is how well a remedy is known to work. Lower is better.
 type assurance int
 
 const (
@@ -103,7 +103,7 @@ func splitAlternatives(usable []Remedy) (leading, alternatives []Remedy) {
 	return leading, alternatives
 }
 
-// confirmation is the remedy to put before a destructive one that would be shown, unless two sources prove its cause.
+// confirmation returns a step that confirms the cause before a destructive fix. It is nil if two sources already prove the cause.
 func confirmation(f Finding, usable []Remedy) []Remedy {
 	i, _ := best(usable)
 	steps := usable[i].Steps.Confirmation()
@@ -129,8 +129,8 @@ func sortAmong(remedies []Remedy, among func(Remedy) bool) {
 	}
 }
 
-// best is the first remedy with steps or settings, or else the first. If those steps have a risk, only query other nodes or
-// are not needed, the advice that the rule put before them comes first.
+// best returns the index of the first remedy with steps or settings, or else 0. afterAdvice is set if the advice before it should be shown
+// first, because those steps are risky, only query other nodes or are not needed.
 func best(usable []Remedy) (i int, afterAdvice bool) {
 	i = max(0, slices.IndexFunc(usable, actionable))
 	r, advice := usable[i], usable[0]

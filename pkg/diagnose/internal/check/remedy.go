@@ -8,8 +8,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Remedy is a fix on its way from a rule to a report. It has no command, patch or other text that follows from its steps, so none can
-// become outdated. Fields without a comment are those of [report.Remedy].
+// Remedy is a fix as rules build it, before it is put in a report. It stores no command, patch or other text derived from its steps, so
+// none can become outdated. Fields without a comment are those of [report.Remedy].
 type Remedy struct {
 	Summary, Short, Effect         string
 	Alternative, NoChange, Guessed bool
@@ -23,7 +23,7 @@ type Remedy struct {
 	Budgets  []report.BudgetEntry
 	Week     []report.WeekChange
 	Verify   string
-	// Intent is what a rule asked of package fix, until the check has used it.
+	// Intent is the change that a rule requested from package fix. The check consumes it.
 	Intent any
 	Check  *report.Check
 

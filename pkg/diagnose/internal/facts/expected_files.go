@@ -13,8 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// ScaledPeriod is the kernel's word that it has doubled a period and quota to
-// these values, because its timer could not keep up with the period.
+// ScaledPeriod finds the kernel's log message that it doubled a period and quota to these values, because its timer could not keep up.
 func (n *Node) ScaledPeriod(now cgroup.CPUMax) (report.Evidence, bool) {
 	if now.Max || now.Period == cgroup.DefaultPeriodUsec {
 		return report.Evidence{}, false
@@ -37,18 +36,16 @@ func (n *Node) ScaledPeriod(now cgroup.CPUMax) (report.Evidence, bool) {
 	return report.Evidence{}, false
 }
 
-// ClaimsCount says whether the CPUs and memory of a pod can include some of its
-// resource claims, which are not counted here.
+// ClaimsCount reports whether a pod's CPU and memory can include amounts from its DRA resource claims, which are not counted here.
 func (c *Pod) ClaimsCount() bool {
 	return len(c.Object.Spec.ResourceClaims) > 0 && c.Gate("DRANodeAllocatableResources")
 }
 
-// ResourceViews are the resources that a file may speak of: those of the spec,
-// those the kubelet admitted, those the runtime reports. They differ while an
-// in-place resize is on its way.
+// ResourceViews are the resources that a cgroup file may reflect: those in the spec, those that the kubelet admitted, and those that the
+// runtime reports. They differ during an in-place resize.
 var ResourceViews = []cgroup.Resources{cgroup.Desired, cgroup.Allocated, cgroup.Actuated}
 
-// PodWants and ContainerWants list, per file, what it may hold.
+// PodWants lists the expected values of each file in the pod's cgroup. ContainerWants does the same for a container.
 func (c *Pod) PodWants() []cgroup.FileValues { return slices.Clone(podWants(c)) }
 
 var podWants = OfPod((*Pod).computePodWants)
@@ -75,22 +72,22 @@ func (c *Pod) ContainerWants(name string) []cgroup.FileValues {
 	return out
 }
 
-// QuotaViews are the settings with and without the quota of exclusive CPUs: a
-// quota left on them has a code of its own, cpu-quota-on-exclusive-cpus.
+// QuotaViews are the variants of the settings under which a cgroup file counts as correct. They allow exclusive CPUs with or without a
+// quota, because a leftover quota has its own code, cpu-quota-on-exclusive-cpus.
 func (c *Pod) QuotaViews() []cgroup.Settings {
 	lifted := c.Settings(c.UID)
 	kept := lifted
 	kept.Exclusive = nil
 	views := []cgroup.Settings{lifted, kept}
 	if _, known := c.CPUCheckpoint(); !known {
-		// Who owns CPUs is not known: whoever could may have no quota.
+		// Without the checkpoint, any container that qualifies for exclusive CPUs may have no quota.
 		views[0].Exclusive = func(name string) bool {
 			n, _ := alloc.GuaranteedCPUs(c.Object, name, c.Rules)
 			return n > 0
 		}
 	}
 	if arch := c.architecture(); arch == "arm64" || arch == "ppc64le" {
-		// Kernels of these may round limits to pages of 16 or 64Ki.
+		// On these architectures the kernel may round limits to pages of 16Ki or 64Ki.
 		for _, s := range views[:len(views):len(views)] {
 			larger := s
 			s.PageSize, larger.PageSize = 16<<10, 64<<10
@@ -117,7 +114,7 @@ func Merge(a, b []cgroup.FileValues) []cgroup.FileValues {
 	return a
 }
 
-// KubepodsWants is what kubepods should hold by configuration and capacity.
+// KubepodsWants lists the expected values of the kubepods cgroup, from the kubelet's configuration and the node's capacity.
 func (n *Node) KubepodsWants() []cgroup.FileValues {
 	capacity := n.Object.Status.Capacity
 	res := cgroup.NodeResources{

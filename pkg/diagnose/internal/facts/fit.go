@@ -48,7 +48,7 @@ func KubeletFit(node *corev1.Node, pods []*corev1.Pod, requests func(*corev1.Pod
 	return Fit{Node: node, profile: kubeletProfile, requests: requests}.with(pods)
 }
 
-// Emptied is the node with only the pods that every node of its kind has. A pod that does not fit there never fits this machine type.
+// Emptied is the node with only its static and DaemonSet pods. A pod that does not fit there never fits this machine type.
 func (f Fit) Emptied() Fit {
 	return f.with(slices.DeleteFunc(slices.Clone(f.Pods), func(p *corev1.Pod) bool { return !IsDaemon(p) }))
 }
@@ -93,7 +93,7 @@ func (f Fit) Insufficient(pod *corev1.Pod) []Insufficient {
 	return slices.DeleteFunc(f.demands(pod), func(d Insufficient) bool { return d.Requested <= d.Allocatable-d.Used })
 }
 
-// CapacityFor is how many such pods the free resources hold, and the resource that decides.
+// CapacityFor returns how many such pods fit in the free resources, and the limiting resource.
 func (f Fit) CapacityFor(pod *corev1.Pod) (int64, Insufficient) {
 	least, by := int64(math.MaxInt32), Insufficient{}
 	for _, d := range f.demands(pod) {

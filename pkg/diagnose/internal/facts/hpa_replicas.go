@@ -83,7 +83,7 @@ type Load struct {
 	PerPod func(container string, r corev1.ResourceName) (used float64, measured bool)
 }
 
-// Forecast is where an HPA settles.
+// Forecast is the replica count at which an HPA stabilizes.
 type Forecast struct {
 	Replicas int
 	// Unknown: the usage or the bounds were not read, and Replicas only respects the bounds.
@@ -99,9 +99,9 @@ type Forecast struct {
 // maxHPARounds bounds the iteration, which ends after two rounds unless rounding makes it alternate.
 const maxHPARounds = 20
 
-// Settle follows the controller (pkg/controller/podautoscaler/replica_calculator.go) from a number of replicas with the pod's requests.
-// CPU usage is taken to spread over the replicas. Memory is not: above its target, the HPA goes to maxReplicas. Metrics that do not depend
-// on requests are taken to need the current replicas.
+// Settle simulates the controller (pkg/controller/podautoscaler/replica_calculator.go) with the pod's requests, starting at from replicas.
+// It assumes that CPU usage spreads over the replicas and memory does not: above a memory target, the HPA goes to maxReplicas. Metrics that
+// do not depend on requests are assumed to need the current replicas.
 func (h *HPA) Settle(pod *corev1.Pod, from int, load Load) Forecast {
 	least, most, bounded := h.Bounds()
 	if from == 0 || !bounded { // an HPA leaves 0 replicas alone

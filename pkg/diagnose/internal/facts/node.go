@@ -27,8 +27,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// Node is what is known of one node, read once and only when asked for.
-// Every reading that fails leaves a gap.
+// Node is what is known of one node. Data is read once, much of it on first use. Every failed read is recorded as a gap.
 type Node struct {
 	Snap *snapshot.Snapshot
 	At   time.Time
@@ -57,7 +56,7 @@ type Node struct {
 
 	First, Last *snapshot.Sample // nil unless there are two
 	WallUsec    uint64           // between them
-	// Only is the one sample where there are not two, if its time is known.
+	// Only is set if there is exactly one sample, and its time is known.
 	Only *snapshot.Sample
 
 	Mode cgroup.Mode
@@ -67,7 +66,7 @@ type Node struct {
 
 	Config    kubeletconfig.Config
 	ConfigErr error
-	// ConfigFile is the node's file that the configuration was read from; "" for what the kubelet serves.
+	// ConfigFile is the file on the node that the configuration was read from, or "" if it came from the kubelet's API.
 	ConfigFile string
 	// loggedDir is the root directory that the kubelet's log names, "" for none.
 	loggedDir func() string
@@ -79,7 +78,7 @@ type Node struct {
 	Topology    func() (*topology.Topology, error)
 
 	KernelLog func() (kernlog.Log, error)
-	// UserKills are those that killers outside of the kernel logged.
+	// UserKills are the kills that userspace OOM killers logged.
 	UserKills func() []UserKill
 
 	// Processes are those of the node, read after the samples.
@@ -88,7 +87,7 @@ type Node struct {
 	Stats func() (kubeletstats.Summary, error)
 	// Cadvisor is the kubelet's /metrics/cadvisor, by cgroup.
 	Cadvisor func() (map[string]kubeletstats.Counters, error)
-	// PodMetrics stands in for both where RBAC denies them.
+	// PodMetrics replaces Stats and Cadvisor if RBAC denies them.
 	PodMetrics PodMetrics
 
 	memo memo

@@ -25,8 +25,7 @@ func (n *Node) readCadvisor() (map[string]kubeletstats.Counters, error) {
 	return groups, err
 }
 
-// readStats reads the kubelet's /stats/summary. Without it the signals of memory
-// are computed from the node's files.
+// readStats reads the kubelet's /stats/summary. Without it, the memory eviction signals are computed from cgroup files.
 func (n *Node) readStats() (kubeletstats.Summary, error) {
 	data, err := n.Files.File("stats-summary.json")
 	if err != nil {

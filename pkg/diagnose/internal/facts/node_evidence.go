@@ -18,13 +18,12 @@ func (n *Node) FilePath(path string) string {
 // Source names a file of the node, with the sample it was read from.
 func (n *Node) Source(path string) string { return n.Files.Source(n.OnNode(path)) }
 
-// FileEvidence is a value of a node's file.
+// FileEvidence quotes a value from a file on the node.
 func (n *Node) FileEvidence(path, field, value, means string) report.Evidence {
 	return report.Evidence{Source: n.Source(path), Field: field, Value: value, Means: means, At: n.ReadAt(path)}
 }
 
-// ReadAt is when the file was read: the time of its sample; not known for a
-// file outside the samples.
+// ReadAt is the time of the sample that has the file. It is zero for a file outside the samples.
 func (n *Node) ReadAt(path string) metav1.Time {
 	source := n.Source(path)
 	for _, s := range n.Files.Samples() {

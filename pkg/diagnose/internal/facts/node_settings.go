@@ -109,8 +109,8 @@ func (n *Node) Kubepods() (cgroup.Group, bool) {
 	return cgroup.Group{FS: n.FS, Path: n.Tree.Kubepods}, true
 }
 
-// ReservableMemory is capacity less kube- and system-reserved, in bytes: the
-// limit of all pods. Eviction thresholds are not taken off it.
+// ReservableMemory is the memory limit of all pods in bytes: capacity minus kubeReserved and systemReserved. Eviction thresholds are not
+// subtracted.
 func (n *Node) ReservableMemory() int64 { return reservableMemory(n) }
 
 var reservableMemory = OfNode((*Node).computeReservableMemory)

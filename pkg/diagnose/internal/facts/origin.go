@@ -11,14 +11,14 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/values"
 )
 
-// Origin is the way from an object to the first place that nothing overwrites.
+// Origin is the chain of owners and tools from an object up to the first place where an edit is not overwritten.
 type Origin struct {
 	// Generator is the last of the custom resources that own the object, if it was read or tried: an operator's, or an ApplicationSet.
 	Generator *values.Source
 	// Applied is the metadata of what a tool applies, the generator's or else the object's, and Manager is that tool.
 	Applied *metav1.ObjectMeta
 	Manager Manager
-	// Labels are those of Applied, over those of its pod.
+	// Labels are the pod's labels, overridden by those of Applied.
 	Labels map[string]string
 	// Deployer is the tool's Application or HelmRelease, if that was read or tried. Charts are its parts that may render the object.
 	Deployer *values.Source
@@ -27,7 +27,7 @@ type Origin struct {
 	Parent *Origin
 }
 
-// OriginOf follows an object's owners to the top. The object is nil if only its pod was read, and otherwise the pod may be.
+// OriginOf follows an object's owners to the top. Either object or pod may be nil, but not both.
 func (all Sources) OriginOf(object *metav1.ObjectMeta, pod *corev1.Pod) Origin {
 	return all.walk(object, pod, map[*values.Source]bool{})
 }
@@ -109,7 +109,7 @@ func (o Origin) ValuesInGit() bool {
 	return o.Manager.Tool == ArgoCD && o.Deployer != nil && o.Deployer.External && slices.ContainsFunc(o.Charts, hasFiles)
 }
 
-// Top names the first place that nothing overwrites.
+// Top names the first place where an edit is not overwritten.
 func (o Origin) Top() string {
 	switch {
 	case o.Parent != nil && !o.ValuesInGit():
@@ -122,7 +122,7 @@ func (o Origin) Top() string {
 	return o.Manager.place()
 }
 
-// Source is [Manager.Source] for the top of the way.
+// Source is [Manager.Source] for the top of the chain.
 func (o Origin) Source(object string) string {
 	generatorWasRead := o.Generator != nil && o.Generator.Unread == ""
 	if o.Manager.OwnerIsGenerated() || (o.Parent == nil && !generatorWasRead) {

@@ -72,7 +72,7 @@ func (c *Pod) Subject(container string) report.Subject {
 	return report.Subject{Kind: "Pod", Namespace: c.Object.Namespace, Name: c.Object.Name, Container: container}
 }
 
-// PodField is a value of the pod's object.
+// PodField quotes a field of the Pod object as evidence.
 func (c *Pod) PodField(field, value, means string) report.Evidence {
 	return report.Evidence{Source: "api:pods/" + c.Object.Namespace + "/" + c.Object.Name, Field: field, Value: check.Clip(value), Means: check.Clip(means)}
 }
@@ -142,8 +142,7 @@ func (c *Pod) DefaultRequest(container string, resource corev1.ResourceName) boo
 	return c.byLimitRange(container, resource, "request")
 }
 
-// byLimitRange reads the API server's note, such as "LimitRanger plugin set: cpu, memory
-// limit for container app".
+// byLimitRange parses the API server's annotation, such as "LimitRanger plugin set: cpu, memory limit for container app".
 func (c *Pod) byLimitRange(container string, resource corev1.ResourceName, kind string) bool {
 	_, set, _ := strings.Cut(c.Object.Annotations["kubernetes.io/limit-ranger"], "plugin set: ")
 	for part := range strings.SplitSeq(set, "; ") {
@@ -156,9 +155,8 @@ func (c *Pod) byLimitRange(container string, resource corev1.ResourceName, kind 
 	return false
 }
 
-// LimitField names the field that bounds a container, and whose limit that is: its
-// own, or the pod's where it names none. The kubelet then writes the pod's to the
-// container's cgroup as well (kubelet 1.34 and later, getCPULimit and getMemoryLimit).
+// LimitField names the limit that applies to a container, and its owner. A container without a limit gets the pod-level one, which the
+// kubelet also writes to its cgroup (kubelet 1.34 and later, getCPULimit and getMemoryLimit).
 func (c *Pod) LimitField(name string, resource corev1.ResourceName) (field string, whose LimitOwner) {
 	field = fmt.Sprintf("limits.%s of container %s", resource, name)
 	if c.DefaultLimit(name, resource) {
@@ -185,7 +183,7 @@ func StatusOf(statuses []corev1.ContainerStatus, name string) *corev1.ContainerS
 	return nil
 }
 
-// Running reports whether the API sees the container run.
+// Running reports whether the container's status is running.
 func (k Container) Running() bool { return k.Status != nil && k.Status.State.Running != nil }
 
 // End is the container's last termination: its current state, or else lastState.
@@ -210,7 +208,7 @@ func LostWithNode(end *corev1.ContainerStateTerminated) bool {
 	return end != nil && end.ExitCode == 255 && end.Reason == "Unknown"
 }
 
-// EndField names where end was read.
+// EndField is the status field from which [Container.End] is read.
 func (k Container) EndField() string {
 	if k.Status != nil && k.Status.State.Terminated != nil {
 		return k.Field("status") + ".state.terminated"
@@ -316,7 +314,7 @@ func IsDevice(name corev1.ResourceName) bool {
 
 func (c *Pod) RequestsOf(p *corev1.Pod) alloc.PodRequests { return alloc.RequestsOf(p, c.Rules) }
 
-// OnlyContainerName is the pod's one app container, "" where it has more.
+// OnlyContainerName is the name of the pod's only container. It is "" if there are several, counting init containers.
 func (c *Pod) OnlyContainerName() string {
 	if all := c.Containers(); len(all) == 1 {
 		return all[0].Name
@@ -342,7 +340,7 @@ func (c *Pod) MemoryLimit() (uint64, bool) {
 	return 0, false
 }
 
-// ContainerOfID is the container that has, or in its last run had, the runtime's id.
+// ContainerOfID returns the name of the container whose current or previous run has this runtime ID.
 func (c *Pod) ContainerOfID(id string) (string, bool) {
 	for _, k := range c.Containers() {
 		if id != "" && slices.Contains(k.IDs(), id) {

@@ -10,7 +10,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 )
 
-// Unrequested is what no pod on the pod's node requests of a resource, in thousandths for CPU. A second replica of that size fits
+// Unrequested is the amount of a resource that no pod on this node requests, in millicores for CPU. A second replica of that size fits
 // beside this one during a rollout.
 func (c *Pod) Unrequested(name corev1.ResourceName) (int64, bool) {
 	fit, known := c.FitOn(c.Node.Object)
@@ -52,7 +52,7 @@ var externalResources = OfPod(func(c *Pod) (out []corev1.ResourceName) {
 	return out
 })
 
-// FitOn is a node's fit once some pods are gone. known is false if its allocatable or its pods were not read.
+// FitOn returns a node's fit without the pods in gone. known is false if its allocatable or its pods were not read.
 func (c *Pod) FitOn(node *corev1.Node, gone ...*corev1.Pod) (fit Fit, known bool) {
 	if node == nil || node.Status.Allocatable.Memory().IsZero() || node.Status.Allocatable.Cpu().IsZero() {
 		return Fit{}, false
@@ -91,5 +91,5 @@ func (c *Pod) FitOn(node *corev1.Node, gone ...*corev1.Pod) (fit Fit, known bool
 	return fit, true
 }
 
-// fitsOf keeps the summed requests of each node, which every fix of every pod on a node asks for.
+// fitsOf caches the summed requests of each node, because every fix of every pod needs them.
 var fitsOf = OfNode(func(*Node) map[string]Fit { return map[string]Fit{} })

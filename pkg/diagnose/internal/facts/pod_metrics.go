@@ -12,7 +12,7 @@ import (
 // PodMetricsFile is where a bundle has the Metrics API's usage of pods.
 const PodMetricsFile = "cluster/" + kubeletstats.PodMetrics + ".json"
 
-// PodMetrics returns that usage by container. If it was not requested, there is none, and no error.
+// PodMetrics returns the Metrics API's usage by container. It returns nil and no error if that was not collected.
 type PodMetrics func() (map[kubeletstats.Cgroup]corev1.ResourceList, error)
 
 // ReadPodMetrics parses the list once, when it is first needed. It covers all nodes, which can share it.

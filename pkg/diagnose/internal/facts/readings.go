@@ -118,8 +118,7 @@ func (r Readings) Evidence(series ...string) []report.Evidence {
 	return out
 }
 
-// Grown is by how much a counter of a group grew between the two samples. ok is
-// false without two readings, and for a counter that went backwards.
+// Grown is the increase of a cgroup's counter between the two samples. It returns false without two readings, or if the counter decreased.
 func (n *Node) Grown(g cgroup.Group, read func(cgroup.Group) (uint64, bool)) (uint64, bool) {
 	if n.First == nil {
 		return 0, false

@@ -5,7 +5,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// Sources are the outlines of what workloads are generated from.
+// Sources are outlines of the chart values and custom resources from which workloads are generated.
 type Sources struct {
 	// Given are from --values, and Managers from custom resources.
 	Given, Managers []values.Source
@@ -24,7 +24,7 @@ func ReadSources(s *snapshot.Snapshot) Sources {
 	return Sources{read(values.GivenFile), read(values.ManagersFile)}
 }
 
-// GivenFor returns the values that were given for a release; for "", those that name none.
+// GivenFor returns the --values given for a release. For "" it returns those given without a release name.
 func (all Sources) GivenFor(release string) (values.Outline, bool) {
 	for _, s := range all.Given {
 		if s.Release == release && len(s.Parts) == 1 {

@@ -38,8 +38,8 @@ func checked(r check.Remedy, first verdict) []check.Remedy {
 	return append(alternatives(r, first), confirmed(first, func(v verdict) check.Remedy { return v.withCheck(r) })...)
 }
 
-// confirmed is the remedy of a verdict after the API server's check. If that denies it, the nearest one that passes comes first, or
-// else what has to change.
+// confirmed returns the remedy of a verdict after the API server's dry run. If that is denied, the remedy is preceded by the nearest one
+// that passes, or else by what has to change first.
 func confirmed(v verdict, remedy func(verdict) check.Remedy) []check.Remedy {
 	asked, instead := onServer(v)
 	switch {
@@ -60,7 +60,7 @@ func confirmed(v verdict, remedy func(verdict) check.Remedy) []check.Remedy {
 	return []check.Remedy{first, remedy(asked)}
 }
 
-// alternatives are the remedies that pass where the one that a rule asked for does not, the better first.
+// alternatives returns remedies that pass the check when the requested one does not, the best first.
 func alternatives(asked check.Remedy, first verdict) []check.Remedy {
 	v, bound := settle(first)
 	var out []check.Remedy
@@ -97,7 +97,7 @@ func alternatives(asked check.Remedy, first verdict) []check.Remedy {
 	return append(out, raising)
 }
 
-// adjusted is the remedy of a verdict that differs from what the rule asked for, because of a bound.
+// adjusted is the remedy for a verdict whose values a bound has changed from those that the rule requested.
 func (v verdict) adjusted(bound *policy.Violation) check.Remedy {
 	r := v.plan.remedy() // what the rule added is about the values that it asked for
 	r.Short = v.intent.shortFix(v.plan)
@@ -137,8 +137,8 @@ func (v verdict) withCheck(r check.Remedy) check.Remedy {
 	return v.withEffects(r)
 }
 
-// outcome is the check of a pod that nothing rejects. byRule is what the rule's own replay found, nil if it ran none: a cure
-// that it simulated on this node stays one, whatever else could not be checked.
+// outcome is the check of a pod that nothing rejects. byRule is the result of the rule's own replay, nil if it ran none. If that showed the
+// fix to work on this node, the result holds even if other checks could not run.
 func (v verdict) outcome(byRule *report.Check) *report.Check {
 	out := *cmp.Or(v.unchecked, &report.Check{Outcome: report.Admissible})
 	if v.intent.shrinks {
@@ -271,7 +271,8 @@ type sizes struct {
 	exclusive bool
 }
 
-// smallerSizes must add a tenth to what the pod has, and a share of the increase that was asked for: less is not worth a restart.
+// smallerSizes returns the amounts to try below the requested one. Each adds at least 10% to the current amount, and at least share of the
+// requested increase: less is not worth a restart.
 func (v verdict) smallerSizes(name corev1.ResourceName, share float64) (sizes, bool) {
 	in := v.intent
 	kind, now, wanted := in.target(name)
@@ -297,7 +298,7 @@ func cutTo(s sizes, steps int64, summary string, by *policy.Violation) verdict {
 	return withRatio(lowered.judge())
 }
 
-// sizesSettings reports whether the fix also sets something that was sized for its full amount.
+// sizesSettings reports whether the fix also sets variables, program settings or a volume, which were sized for the full amount.
 func (in intent) sizesSettings() bool {
 	return len(in.want.Env)+len(in.program.Settings) > 0 || in.want.Volume != ""
 }

@@ -35,18 +35,18 @@ const (
 	KubeletRejects          report.Reason = "KubeletRejects"
 )
 
-// verdict is what becomes of the pod that a fix produces.
+// verdict is the predicted result for the pod that a fix produces.
 type verdict struct {
 	intent intent
 	plan   plan
 	result *corev1.Pod
 	// replacement is what the rollout charges to quotas.
 	replacement policy.Replacement
-	// rejected is certain. unplaced says only that none of the nodes that were read can take the pod.
+	// rejected is a certain rejection. unplaced means only that the pod fits on none of the nodes that were read.
 	rejected, unplaced *policy.Violation
 	// oldPodSurvives: the old pod is not lost if the new one never starts.
 	oldPodSurvives bool
-	// tooLarge: none of those nodes could take it even if it ran only its daemons.
+	// tooLarge: the pod would not fit even if those nodes ran only their daemons.
 	tooLarge bool
 	// notReplayed: a kubelet's managers may still reject the pod.
 	notReplayed bool
@@ -139,7 +139,7 @@ func resultOf(c *facts.Pod, p plan, ranges []corev1.LimitRange) *corev1.Pod {
 	applyTo(&pod.Spec, p.applies)
 	policy.Default(pod, ranges)
 	if fromOwner && c.Revision(o) != facts.OutdatedRevision {
-		// What the old pod has beyond its template came from admission, and comes again.
+		// Amounts that the old pod has beyond its template came from admission, which will add them again.
 		for _, k := range c.Containers() {
 			r := facts.ResourcesIn(&pod.Spec, k.Name)
 			r.Requests, r.Limits = facts.Merged(k.Resources.Requests, r.Requests), facts.Merged(k.Resources.Limits, r.Limits)

@@ -6,7 +6,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 )
 
-// LastLog shows what a container wrote before it ended.
+// LastLog is the remedy that shows the log of a container's last terminated run.
 func LastLog(c *facts.Pod, container, summary string) check.Remedy {
 	r := check.Remedy{Summary: summary}
 	if k, ok := c.ContainerNamed(container); ok && k.End() != nil && c.Object.Status.Reason != facts.ReasonEvicted {

@@ -29,8 +29,8 @@ func (in intent) resize() plan {
 	return plan{summary: in.summary, steps: change.Resize(change.Pod(pod.Namespace, pod.Name), differing(pod, in.want)), delivery: inPlace, applies: in.want}
 }
 
-// differing leaves out of a patch the amounts that a pod has already. Unlike in a template, its requests are all written out, so
-// none would default to a new limit. If nothing differs, the change is returned as it is.
+// differing drops the amounts that a pod already has from a patch. Unlike a template, a pod has explicit requests, so none would default to
+// a new limit. If nothing differs, the change is returned as it is.
 func differing(pod *corev1.Pod, want change.Resources) change.Resources {
 	without := func(amounts, present corev1.ResourceList) corev1.ResourceList {
 		amounts = maps.Clone(amounts)
@@ -186,7 +186,7 @@ func ResizeInfeasible(c *facts.Pod) bool {
 		})
 }
 
-// InForce are the amounts of a container that a fix starts from: those of its spec, without an infeasible resize.
+// InForce returns the amounts that a fix starts from: the container's spec, or its status if a resize is infeasible.
 func InForce(c *facts.Pod, k facts.Container) corev1.ResourceRequirements {
 	if k.Status == nil || k.Status.Resources == nil || !ResizeInfeasible(c) {
 		return k.Resources

@@ -20,7 +20,7 @@ type Program struct {
 	Restart bool
 }
 
-// Tune is [Configure] for an edit that includes a program's settings. want may be empty but for its container.
+// Tune is [Configure] for an edit that includes a program's settings. want may be empty except for the container name.
 func Tune(c *facts.Pod, summary string, want change.Resources, program Program) check.Remedy {
 	in := intent{pod: c, want: configured(c, want), summary: summary, program: program}
 	if in.want.Empty() && program.Restart {
@@ -29,8 +29,8 @@ func Tune(c *facts.Pod, summary string, want change.Resources, program Program) 
 	return in.remedy()
 }
 
-// SetsProgram reports whether a remedy still changes a setting of the program. The route drops an edit that the template already has,
-// and the risks of the wanted value go with it.
+// SetsProgram reports whether a remedy still changes a setting of the program. Planning drops an edit that the template already has, and
+// the risks of the new value then no longer apply.
 func SetsProgram(r check.Remedy) bool {
 	in, routed := r.Intent.(*intent)
 	if !routed || len(r.Settings) > 0 {
@@ -76,8 +76,8 @@ func runsToCompletion(c *facts.Pod) bool {
 	return c.Ended() || (o != nil && slices.Contains([]string{"Job", "CronJob"}, o.Kind))
 }
 
-// RespectEdits keeps a finding from overriding a correction. Its remedies are alternatives, so if the template already has one of
-// them, that one leads and the other changes of the pod are dropped.
+// RespectEdits keeps a finding from overriding a fix that the user already made. If the template has one of the remedies, that one comes
+// first and the other changes of the pod are dropped.
 func RespectEdits(remedies []check.Remedy) []check.Remedy {
 	i := slices.IndexFunc(remedies, func(r check.Remedy) bool {
 		in, ok := r.Intent.(*intent)

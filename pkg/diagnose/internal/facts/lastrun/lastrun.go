@@ -17,7 +17,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Record is what the snapshot has recorded, nil for nothing.
+// Record returns the runs recorded in the snapshot, or nil.
 var Record = facts.OfNode(func(n *facts.Node) *runs.Record {
 	if n.Snap == nil {
 		return nil
@@ -45,7 +45,7 @@ type Run struct {
 	limit uint64
 }
 
-// Of returns the run that says most about a container.
+// Of returns the most informative recorded run of a container.
 func Of(c *facts.Pod, k facts.Container) (Run, bool) {
 	record := Record(c.Node)
 	if record == nil {
@@ -90,8 +90,8 @@ func ranInReplica(c *facts.Pod, k facts.Container, r Run) bool {
 	})
 }
 
-// OfEnd returns the run that ended as the container last did: the same run, or one with the same exit after a similar time. Any other
-// run is no evidence of why that one ended.
+// OfEnd returns the recorded run that matches the container's last termination: the same run, or one with the same exit after a similar
+// time. Any other run is no evidence of why the container terminated.
 func OfEnd(c *facts.Pod, k facts.Container) (Run, bool) {
 	const similar, slack = 3, 5 * time.Second
 	r, ok := Of(c, k)
@@ -125,14 +125,14 @@ func (r Run) CPU() (cgroup.CPUCounters, time.Duration, bool) {
 	return cgroup.CPUCounters{}, 0, false
 }
 
-// Grower is the processes of one name, and their part of the growth of all processes.
+// Grower is a group of processes with the same name, and its share of the memory growth of all processes.
 type Grower struct {
 	Name  string
 	Count int
 	Share float64
 }
 
-// Grower returns those that grew most.
+// Grower returns the group of processes whose memory grew most.
 func (r Run) Grower() (Grower, bool) {
 	grown, counts, total := map[string]uint64{}, map[string]int{}, uint64(0)
 	for _, p := range r.Processes {

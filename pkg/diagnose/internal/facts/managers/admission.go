@@ -15,11 +15,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 )
 
-// Replay is the answer of the CPU, Memory and Topology Manager to one pod.
+// Replay is the result of simulating the CPU, Memory and Topology Manager for one pod.
 type Replay struct {
 	From ReplayInput
 	Pod  node.Pod
-	// Node is as the answer left it: the containers before a rejected one still hold what they got.
+	// Node is the state after admission. Containers that precede a rejected one keep their allocations.
 	Node   *node.Node
 	Result node.Result
 	Trace  trace.Trace
@@ -27,7 +27,7 @@ type Replay struct {
 	Crash error
 }
 
-// Try admits a pod now. It is an error if the kubelet would not start.
+// Try simulates the admission of a pod. It returns an error if the kubelet would not start.
 func (m ReplayInput) Try(pod node.Pod) (*Replay, error) {
 	n, err := m.Start()
 	if err != nil {
@@ -43,7 +43,7 @@ func (m ReplayInput) TryOn(n *node.Node, pod node.Pod) *Replay {
 	return r
 }
 
-// Host is the state of the managers that a new pod meets.
+// Host is the state of the managers when a new pod arrives.
 type Host struct {
 	ReplayInput
 	// Unmanaged is set if all policies are none, so that the managers admit every pod.
@@ -52,7 +52,7 @@ type Host struct {
 	PodsUnknown bool
 }
 
-// Host is for the running kubelet, or for one that has yet to start with this configuration.
+// Host returns the state of the running kubelet or, if running is false, of one that has yet to start with this configuration.
 func (n *Node) Host(running bool) (Host, error) {
 	_, podsErr := n.Snap.Pods()
 	h := Host{PodsUnknown: podsErr != nil}
@@ -71,8 +71,7 @@ func (n *Node) Host(running bool) (Host, error) {
 	return h, nil
 }
 
-// holders are the pods that the state files know, of which no more is known than
-// that their containers hold something.
+// holders builds placeholder pods from the checkpoints, which have only pod UIDs and container names.
 func holders(s node.State) []node.Pod {
 	containers := map[string]map[string]bool{}
 	add := func(uid, name string) {
@@ -110,14 +109,14 @@ func holders(s node.State) []node.Pod {
 // Admission is the kubelet's answer to a new pod. Its checks run in the order of the fields, until one rejects the pod.
 type Admission struct {
 	Pressure []corev1.NodeConditionType
-	// Managers is nil if they were not asked.
+	// Managers is nil if they were not replayed.
 	Managers *Replay
 	Misfits  []facts.Misfit
 	// FitKnown is false if the fit check was not reached, or lacked data.
 	FitKnown bool
 }
 
-// Admit replays the whole admission of a pod, as if the pods that are gone had ended.
+// Admit replays the whole admission of a pod, as if the pods in gone had terminated.
 func (n *Node) Admit(h Host, pod *corev1.Pod, gone ...types.UID) (a Admission, err error) {
 	if a.Pressure = n.pressure(pod); len(a.Pressure) > 0 {
 		return a, nil

@@ -168,7 +168,7 @@ func (n *Node) machineTable(m CPUMap) []report.Figure {
 	return out
 }
 
-// memoryOn is what the Memory Manager has allocated on a NUMA node, and can allocate.
+// memoryOn returns the Memory Manager's allocated and total allocatable memory on a NUMA node.
 func (n *Node) memoryOn(id int) (used, all uint64, ok bool) {
 	if n.ConfigErr != nil || n.Config.MemoryManagerPolicy != "Static" {
 		return 0, 0, false

@@ -12,7 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Allocator is what chooses the CPUs of containers.
+// Allocator is the component that assigns CPUs to containers.
 type Allocator string
 
 // The zero value is the kubelet.
@@ -25,7 +25,7 @@ const (
 	Unidentified Allocator = "another program"
 )
 
-// OtherAllocator is one beside the kubelet that the API shows on a node.
+// OtherAllocator is a CPU allocator other than the kubelet, detected from API objects.
 type OtherAllocator struct {
 	Allocator
 	Because report.Evidence
@@ -138,8 +138,8 @@ func (o Observed) Neighbors() (sharing []Observed, compared int) {
 	return sharing, compared
 }
 
-// Confined is the cpuset of a container that something other than the kubelet has narrowed, and what did. Under the policy none the
-// kubelet writes no cpuset, so a container has all CPUs of its pod's cgroup.
+// Confined returns the cpuset of a container that an allocator other than the kubelet has narrowed, and that allocator. Under the none
+// policy the kubelet writes no cpuset, so a container has all CPUs of its pod's cgroup.
 func Confined(c *facts.Pod, k facts.Container) (Observed, Allocator, bool) {
 	if static, known := c.StaticCPU(); static || (!known && OtherAllocatorOn(c.Node).Allocator == Kubelet) {
 		return Observed{}, Kubelet, false
@@ -191,7 +191,7 @@ func pinnedByOther(c *facts.Pod, k facts.Container) (Pinned, bool) {
 	return p, compared > 0 && len(sharing) == 0
 }
 
-// Matches reports whether a cpuset is the claim's, as far as the API names its CPUs.
+// Matches reports whether a cpuset has the claim's size and, if the API lists them, its CPUs.
 func (c CPUClaim) Matches(set cpuset.Set) bool {
 	return set.Size() == c.Count && (c.CPUs.IsEmpty() || c.CPUs == set)
 }

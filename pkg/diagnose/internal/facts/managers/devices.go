@@ -17,7 +17,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// readDevices is the devices in the form of the PodResources API.
+// readDevices returns the node's devices in the form of the PodResources API.
 func (n *Node) readDevices() (*podresources.Resources, error) {
 	plugins := n.plugins()
 	if plugins.saved != nil || plugins.err != nil {
@@ -38,10 +38,8 @@ func (n *Node) readDevices() (*podresources.Resources, error) {
 	return r, nil
 }
 
-// WithDevices adds the hints of the device manager to a pod, as they are while
-// the pods that holds reports have their devices. Devices that cannot be
-// located give none. besides are devices that
-// others hold.
+// WithDevices adds the device manager's topology hints to a pod. holds reports which pods still have their devices, and besides are further
+// devices in use. Devices with an unknown NUMA node give no hints.
 func (n *Node) WithDevices(p node.Pod, holds func(namespace, name string) bool, besides ...podresources.Device) node.Pod {
 	r, err := n.Devices()
 	if err != nil {
@@ -61,8 +59,7 @@ func (n *Node) WithDevices(p node.Pod, holds func(namespace, name string) bool, 
 	return p
 }
 
-// NewPodDevices are the hints for a pod that would come now: all others hold
-// theirs, but for those that are gone.
+// NewPodDevices adds the device hints for a pod that is admitted now. All other pods keep their devices, except those in gone.
 func (n *Node) NewPodDevices(p node.Pod, gone ...types.UID) node.Pod {
 	holds := n.holdsBut(gone)
 	return n.WithDevices(p, func(namespace, name string) bool {
@@ -84,7 +81,7 @@ func (n *Node) holdsBut(gone []types.UID) func(namespace, name string) bool {
 	}
 }
 
-// AsksDevices says whether a pod has devices, whose end frees them.
+// AsksDevices reports whether a container of the pod has a limit for an extended resource.
 func AsksDevices(pod *corev1.Pod) bool {
 	for _, list := range [][]corev1.Container{pod.Spec.InitContainers, pod.Spec.Containers} {
 		for i := range list {
@@ -98,8 +95,8 @@ func AsksDevices(pod *corev1.Pod) bool {
 	return false
 }
 
-// podResourcesCPUs is the set that PodResources lists for a container: it leaves
-// out normal init containers and the shared pool, so that no entry says nothing.
+// podResourcesCPUs returns the CPUs that PodResources lists for a container. The API omits regular init containers and the shared pool, so
+// a missing entry proves nothing.
 func podResourcesCPUs(c *facts.Pod, name string) (cpuset.Set, bool) {
 	r, err := Of(c.Node).Devices()
 	if err != nil {
@@ -120,7 +117,7 @@ func podResourcesCPUs(c *facts.Pod, name string) (cpuset.Set, bool) {
 
 const PodResourcesSource = "kubelet:podresources"
 
-// PodResourcesEvidence holds it against the checkpoint's set.
+// PodResourcesEvidence compares the CPUs that PodResources lists for a container with those recorded in the checkpoint.
 func PodResourcesEvidence(c *facts.Pod, name string, recorded cpuset.Set) []report.Evidence {
 	set, ok := podResourcesCPUs(c, name)
 	if !ok {
@@ -172,7 +169,7 @@ func (n *Node) ClaimedBy(pod *corev1.Pod) []string {
 	return out
 }
 
-// DeviceCounts are the free devices of a resource on each NUMA node, and all of them, while the pods gone hold none.
+// DeviceCounts returns the free and total devices of a resource on each NUMA node. Devices of the pods in gone count as free.
 func (n *Node) DeviceCounts(name string, gone ...types.UID) (free, total map[int]uint64) {
 	holds := n.holdsBut(gone)
 	for _, d := range n.plugins().all {

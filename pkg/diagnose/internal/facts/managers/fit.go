@@ -11,7 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 )
 
-// Others are the node's active pods but for one, and for those that are gone.
+// Others returns the node's active pods, except pod and those in gone.
 func (n *Node) Others(pod *corev1.Pod, gone ...types.UID) []*corev1.Pod {
 	var others []*corev1.Pod
 	for i := range n.Pods {
@@ -26,8 +26,8 @@ func (n *Node) Others(pod *corev1.Pod, gone ...types.UID) []*corev1.Pod {
 	return others
 }
 
-// Misfits are the reasons of the kubelet's fit check beside other pods, in its order. known is false without the Node, and if only
-// amounts that cannot be counted could decide.
+// Misfits returns why the kubelet's fit check rejects a pod beside others, in the kubelet's order. known is false without the Node, or if
+// the result depends on a request that is invalid or overflows.
 func (n *Node) Misfits(pod *corev1.Pod, others []*corev1.Pod, requests Requests) (misfits []facts.Misfit, known bool) {
 	if n.Object == nil {
 		n.Gaps.AddText("cluster/nodes.json", "the Node object was not collected", "whether the pod passes the kubelet's resource fit check", "get nodes")
@@ -67,7 +67,7 @@ func (n *Node) pressure(pod *corev1.Pod) (conditions []corev1.NodeConditionType)
 	return conditions
 }
 
-// IsCritical reports whether the kubelet makes room for a pod (kubelettypes.IsCriticalPod).
+// IsCritical reports whether the kubelet preempts other pods to admit this one (kubelettypes.IsCriticalPod).
 func IsCritical(pod *corev1.Pod) bool {
 	const systemCritical = 2_000_000_000
 	_, mirror := pod.Annotations[corev1.MirrorPodAnnotationKey]

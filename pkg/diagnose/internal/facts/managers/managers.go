@@ -18,7 +18,7 @@ type Node struct {
 
 	// ReplayInput is what a replay of the managers starts from.
 	ReplayInput func() (ReplayInput, error)
-	// PickedCPUs are the reserved ones that no setting names.
+	// PickedCPUs are the reserved CPUs that the kubelet chooses itself, because no setting lists them.
 	PickedCPUs func() (cpuset.Set, bool)
 	// AllDevices are those of device plugins and of DRA drivers.
 	AllDevices func() []Device

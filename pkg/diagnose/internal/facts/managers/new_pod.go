@@ -26,8 +26,8 @@ func (n *Node) NewPod(pod *corev1.Pod) *corev1.Pod {
 	return pod
 }
 
-// Defaulted is the pod as the API server would store it, as far as the kubelet's
-// admission looks at it (SetDefaults_Pod, DefaultTolerationSeconds).
+// Defaulted returns a copy of the pod with the API server's defaults that matter to kubelet admission (SetDefaults_Pod,
+// DefaultTolerationSeconds).
 func Defaulted(pod *corev1.Pod, r alloc.Rules) *corev1.Pod {
 	p := pod.DeepCopy()
 	for _, list := range [][]corev1.Container{p.Spec.InitContainers, p.Spec.Containers} {

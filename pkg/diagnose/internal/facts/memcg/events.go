@@ -36,8 +36,7 @@ func (e Events) InTree(key string) (uint64, bool) { return Counter(e.tree, e.Tre
 
 func (e Events) InLocal(key string) (uint64, bool) { return Counter(e.Local, e.LocalErr, key) }
 
-// Killed counts the processes that the kernel killed for memory in a group and
-// those below, as few as there can have been.
+// Killed is a lower bound of the processes that were OOM-killed in the cgroup and its descendants. It is nil if unknown.
 func (e Events) Killed() *uint64 {
 	kills, ok := e.InTree("oom_kill")
 	if !ok {
@@ -49,9 +48,8 @@ func (e Events) Killed() *uint64 {
 	return &kills
 }
 
-// LeastKilled are the processes that kills and group kills stand for. With
-// memory.oom.group the first victim counts twice, unless it has ended by the time that
-// the kernel looks at its group; each group kill has one victim at least.
+// LeastKilled is the smallest number of victims that explains the oom_kill and oom_group_kill counters. With memory.oom.group the first
+// victim counts twice, unless it exits before the kernel kills its group. Each group kill has at least one victim.
 func LeastKilled(kills, groups uint64) uint64 { return max(kills-groups, groups) }
 
 // PodEvents are the memory events of a pod's cgroup and of the cgroups below and above it.
@@ -63,10 +61,10 @@ type PodEvents struct {
 	Above  []Events          // the QoS cgroup, kubepods, and up
 }
 
-// errStray stands for counters of a pod's cgroup that its containers are not in.
+// errStray marks the counters of a pod's cgroup as unusable, because its containers run outside it.
 var errStray = errors.New("the containers are outside the pod's cgroup")
 
-// EventsOf reads them once for a pod.
+// EventsOf returns the memory events of a pod, which are read only once.
 var EventsOf = facts.OfPod(func(c *facts.Pod) PodEvents {
 	e := PodEvents{Scopes: map[string]Events{}}
 	if c.GroupsErr == nil {

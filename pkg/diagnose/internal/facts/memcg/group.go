@@ -10,16 +10,15 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Shares from which memory is worth a finding; conventions of this project.
+// Thresholds for memory findings. They are conventions of this project.
 const (
-	// NearLimitShare of the limit, not to be taken back, is near an OOM.
+	// NearLimitShare is the share of the limit at which unreclaimable memory is close to an OOM kill.
 	NearLimitShare = 0.9
-	// StalledShare of the time spent waiting for memory (PSI some) is where
-	// reclaim has become a cost.
+	// StalledShare is the share of time spent waiting for memory (PSI some) at which reclaim slows the workload.
 	StalledShare = 0.01
-	// AtHigh of memory.high is throttled: pages are charged in batches.
+	// AtHigh is the share of memory.high at which a cgroup counts as throttled. It is below 1 because pages are charged in batches.
 	AtHigh = 0.95
-	// LittleLeft of what is used is too little for reclaim to live on.
+	// LittleLeft is the share of the usage below which too little memory is reclaimable.
 	LittleLeft = 0.05
 )
 
@@ -27,8 +26,7 @@ const (
 type Group struct {
 	Group cgroup.Group
 	Who   string // "container app", "the pod's cgroup"
-	// Container is the one that findings speak of: for the pod's group the only
-	// one whose limit it repeats, else none.
+	// Container is the one that findings name. For the pod's cgroup it is empty, unless the limit is that of a single container.
 	Container string
 	Events    Events
 
@@ -55,8 +53,7 @@ func (m Group) IsPod(c *facts.Pod) bool { return m.Group.Path == c.Groups.Pod.Pa
 // Limited reports whether the group has a memory limit.
 func (m Group) Limited() bool { return m.LimitErr == nil && !m.Limit.Max && m.Limit.Bytes > 0 }
 
-// Count is an event of the group itself, or where memory.events.local was not
-// read of the group and those below. local says which.
+// Count reads an event counter from memory.events.local, or else from memory.events, which includes descendants. local says which.
 func (m Group) Count(key string) (value uint64, local, ok bool) {
 	if value, ok = m.Events.InLocal(key); ok {
 		return value, true, true

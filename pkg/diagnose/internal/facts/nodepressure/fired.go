@@ -16,7 +16,7 @@ import (
 
 // Fired is the signal behind an eviction. The kubelet's message names only the resource, which up to three signals share.
 type Fired struct {
-	// Signals are those that the data leave, nil for a message without a resource.
+	// Signals are the remaining candidates, nil for a message without a resource.
 	Signals []string
 	// Inferred says that the choice rests on the node's present state or on default thresholds.
 	Inferred bool
@@ -93,7 +93,7 @@ func signalsOf(resource string) []string {
 	return slices.DeleteFunc(eviction.Signals(resource), func(s string) bool { return strings.HasPrefix(s, "containerfs.") })
 }
 
-// quotedAmong returns the thresholds that have the amount in the message, and those of which that cannot be computed.
+// quotedAmong returns the thresholds that equal the amount in the eviction message, and those whose amount cannot be computed.
 func quotedAmong(n *facts.Node, thresholds []kubeletconfig.EvictionThreshold, amount string) (quoted, unknown []kubeletconfig.EvictionThreshold) {
 	q, err := resource.ParseQuantity(amount)
 	if err != nil {

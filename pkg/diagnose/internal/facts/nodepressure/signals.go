@@ -27,7 +27,7 @@ type Signal struct {
 	Arithmetic          string // "" where the kubelet itself gives the figure
 }
 
-// Signals of memory, which the kubelet ranks pods for in the same way.
+// Eviction signals. The kubelet ranks pods in the same way for both memory signals.
 const (
 	SignalMemory      = "memory.available"
 	SignalAllocatable = "allocatableMemory.available"
@@ -116,8 +116,7 @@ func excludedHugePages(n *facts.Node) (bytes int64, because []report.Evidence) {
 	return bytes, because
 }
 
-// allocatableSignal computes allocatableMemory.available: what the limit of all
-// pods leaves of their working set.
+// allocatableSignal computes allocatableMemory.available: the memory limit of all pods minus their working set.
 func allocatableSignal(n *facts.Node) (Signal, bool) {
 	g, ok := n.Kubepods()
 	if !ok {
@@ -164,7 +163,7 @@ func (p Pressure) Near() bool {
 
 func (p Pressure) Met() bool { return p.margin() < 0 }
 
-// Amount writes an amount of the signal's resource.
+// Amount formats a value in the signal's unit.
 func (p Signal) Amount(v int64) string {
 	switch {
 	case p.Name == SignalPIDs:
@@ -195,8 +194,8 @@ func (p Pressure) Text() string {
 	return fmt.Sprintf("%s is %s, %s %s the %s threshold of %s", p.Name, p.Amount(p.Available), p.Amount(gap), side, kind, p.Threshold.Quantity(p.Capacity))
 }
 
-// Thresholds compares every known signal with its thresholds, in the order in which the kubelet would act: those met, memory first, then by
-// the smallest margin.
+// Thresholds compares every known signal with its thresholds, in the order in which the kubelet would act: crossed thresholds first, and
+// memory before other signals.
 func Thresholds(n *facts.Node) []Pressure {
 	if n.ConfigErr != nil {
 		return nil

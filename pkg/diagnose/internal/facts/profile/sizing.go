@@ -148,7 +148,8 @@ func (p *Profile) Workers() (Sizing, bool) {
 	return s, ok
 }
 
-// sizing takes a row's sizer, or else its runtime's. node is what the default followed before the program read its cgroup.
+// sizing returns the application's sizer, or else its runtime's. node is the node resource that the default follows in versions that do not
+// read their cgroup.
 func (p *Profile) sizing(of func(program.Runtime) program.Sizer, node program.Follows) (Sizing, bool) {
 	row, guess := p.Row()
 	base := program.Lookup(row.Base())
@@ -261,7 +262,7 @@ func (s Sizing) Fit(limit uint64) (string, bool) {
 	return s.Spell(amount), true
 }
 
-// halved is a count to try where the memory of each is not known: half of the one that was seen.
+// halved is half of the current count: a value to try when the memory per item is not known.
 func (s Sizing) halved() uint64 {
 	if s.Unit > 0 || !s.KeepsServing() {
 		return 0

@@ -9,7 +9,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/program"
 )
 
-// javaOverride is the variable whose options beat the JVM's command line.
+// javaOverride is the variable whose options override the JVM's command line.
 const javaOverride = "_JAVA_OPTIONS"
 
 func heapRoles() []program.Role {
@@ -55,7 +55,7 @@ func setHeap(p *profile.Profile, now profile.Heap, heap uint64, observed bool) s
 	return e
 }
 
-// heapSetting is the one that was seen, or else the one that this image reads.
+// heapSetting is the setting that is in use, or else the one that this image reads.
 func heapSetting(p *profile.Profile, now *profile.Flag) program.Setting {
 	ofRuntime, _ := p.Runtime.Setting(program.HeapMax)
 	switch {
@@ -70,7 +70,7 @@ func heapSetting(p *profile.Profile, now *profile.Flag) program.Setting {
 	return ofRuntime
 }
 
-// LimitForHeap is the limit that suits a heap, also where the application wants only a share of the limit for it.
+// LimitForHeap is the memory limit that suits a heap. It is larger if the application allows the heap only a share of the limit.
 func LimitForHeap(p *profile.Profile, heap uint64) uint64 {
 	limit := LimitFor(p.Runtime.Name, heap)
 	if own := p.Owner().Memory; own.Role == program.HeapMax && own.Share > 0 {
@@ -79,8 +79,8 @@ func LimitForHeap(p *profile.Profile, heap uint64) uint64 {
 	return limit
 }
 
-// companions are the settings that must change with s, from a size of now, 0 if unknown. An -Xms above -Xmx stops the JVM from
-// starting, and one that equals it was chosen to.
+// companions are the settings that must change when s goes from now (0 if unknown) to size. An -Xms above -Xmx stops the JVM from starting,
+// and an -Xms equal to -Xmx is deliberate.
 func companions(p *profile.Profile, s program.Setting, now, size uint64) []setting.Option {
 	var out []setting.Option
 	for _, name := range s.Companions {
@@ -99,8 +99,8 @@ func companions(p *profile.Profile, s program.Setting, now, size uint64) []setti
 	return out
 }
 
-// setJVM sets JVM options where the flag was seen, if that place is known to be in effect. Otherwise it takes the application's
-// own variable, and else _JAVA_OPTIONS.
+// setJVM sets JVM options where the flag was seen, if that place is known to be in effect. Otherwise it uses the application's own
+// variable, or else _JAVA_OPTIONS.
 func setJVM(p *profile.Profile, now *profile.Flag, replaced []program.Role, options ...setting.Option) setting.Edit {
 	if present := p.Present(); present != p {
 		p, now = present, present.Successor(now)

@@ -11,8 +11,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// DeleteForPolicy is DrainAndDelete for a checkpoint of another policy. A node without a
-// shell needs a pod to delete it, and the kubelet's old settings to run the pod.
+// DeleteForPolicy is DrainAndDelete for a checkpoint written under another policy. A node without a shell needs a debug pod to delete it,
+// which runs only once the kubelet's old settings are restored.
 func DeleteForPolicy(n *managers.Node, file string) []check.Remedy {
 	if steps := DeleteByPod(n.Node, file); steps != nil {
 		if kubeletDown(n) {

@@ -29,7 +29,7 @@ func EnableKubelet(n *facts.Node) change.Steps {
 	return Shell(n, change.Modifies, "systemctl enable --now "+n.KubeletUnit()).UndoneBy(Shell(n, change.Modifies, "systemctl disable --now "+n.KubeletUnit()))
 }
 
-// restartKubelet is the command on the node itself. RKE has its kubelet in docker.
+// restartKubelet is the shell command to run on the node. RKE runs its kubelet in Docker.
 func restartKubelet(n *facts.Node) string {
 	if n.IsRKE() {
 		return "docker restart kubelet"
@@ -49,8 +49,7 @@ func DeleteAndRestart(n *facts.Node, file string) change.Steps {
 	return Shell(n, change.Deletes, change.Line("rm", file), restartKubelet(n)).Destructive(ReadFile(n, file))
 }
 
-// DeleteByPod is the command that deletes a file of a node without a shell, whose kubelet
-// runs; nil where the node has one.
+// DeleteByPod is the command that deletes a file through a debug pod, which needs a running kubelet. It is nil if the node has a shell.
 func DeleteByPod(n *facts.Node, file string) change.Steps {
 	if !n.IsTalos() {
 		return nil
@@ -95,8 +94,7 @@ func LastBoot(n *facts.Node) change.Steps {
 	return Shell(n, change.Reads, "journalctl -k -b -1 -n 50 --no-pager")
 }
 
-// RestartRuntime is the command that restarts a node's container runtime, which some
-// distributions have within the kubelet's unit.
+// RestartRuntime is the command that restarts a node's container runtime. Some distributions run it in the kubelet's systemd unit.
 func RestartRuntime(n *facts.Node) change.Steps {
 	if n.IsTalos() {
 		return talosctl(n, change.Modifies, "reboot").Irreversible("The containers that a reboot stops cannot be restored.") // its API restarts no service cri
