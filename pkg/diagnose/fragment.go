@@ -11,7 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// describeFragment names a subject by those of its names that the input has. about is the usual form, with all names.
+// describeFragment names a subject without the placeholders for names that the input lacks. about is the usual form, with all names.
 func describeFragment(c *facts.Pod, subject report.Subject, about string) string {
 	var parts []string
 	switch {
@@ -35,14 +35,14 @@ func describeFragment(c *facts.Pod, subject report.Subject, about string) string
 	return strings.Join(parts, ", ")
 }
 
-// describeUnseen names what a fragment does not show. That matters more than the node's files.
+// describeUnseen names the fields that a partial pod lacks. They matter more than unread node data.
 func describeUnseen(c *facts.Pod, d *check.Draft) {
 	if unseen := coverage.Unseen(c, d.Subject.Container); unseen != "" {
 		d.Unread = unseen + ": not in the input; kubectl get pod -o yaml has them"
 	}
 }
 
-// noteUnseen adds the same as a gap.
+// noteUnseen records the fields that a partial pod lacks as a gap.
 func noteUnseen(c *facts.Pod, r *report.Report) {
 	unseen := coverage.Unseen(c, r.Findings[r.LeadIndex()].Subject.Container)
 	if unseen == "" {
@@ -51,7 +51,7 @@ func noteUnseen(c *facts.Pod, r *report.Report) {
 	r.Gaps = append(r.Gaps, report.Gap{Wanted: podsFile, Reason: "the input shows only a part of the pod", Costs: unseen, Fix: "the output of kubectl get pod -o yaml"})
 }
 
-// withoutUnknownNames leaves the names empty that the input does not have, so that no program takes a placeholder for a name.
+// withoutUnknownNames clears placeholder names, so that no program mistakes one for a real name.
 func withoutUnknownNames(r report.Report) report.Report {
 	clearNames(&r.Metadata.Namespace, &r.Metadata.Name, &r.Metadata.Node)
 	for i := range r.Findings {

@@ -10,7 +10,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// podTiers answer: what is wrong with this pod? The answer about a healthy one shows its memory.
+// podTiers ranks findings by how well they explain what is wrong with a pod. For a healthy pod, the memory finding leads.
 func podTiers(r check.Ranking, healthy bool) []check.Tier {
 	crashing := slices.ContainsFunc(r.Findings, func(f check.Finding) bool {
 		current := f.Severity != report.Info && !f.Past
@@ -48,7 +48,7 @@ func podTiers(r check.Ranking, healthy bool) []check.Tier {
 	})
 }
 
-// watchTiers answer: did the fix work? The finding of the watch says so, and without one the pod's problem.
+// watchTiers ranks the finding of the watch first, which says whether the fix worked. Without one, the pod's problem leads.
 func watchTiers(r check.Ranking) []check.Tier {
 	tiers := podTiers(r, false)
 	if i := slices.IndexFunc(r.Findings, watch.Owns); i >= 0 {
@@ -57,7 +57,7 @@ func watchTiers(r check.Ranking) []check.Tier {
 	return tiers
 }
 
-// placementTiers answer: who holds this node's CPUs, and is anything wrong with that?
+// placementTiers ranks problems first, and then findings that show how the node's CPUs are assigned.
 func placementTiers(r check.Ranking) []check.Tier {
 	return r.Each(func(f check.Finding) check.Tier {
 		switch {

@@ -29,7 +29,8 @@ func PriceFile(s *snapshot.Snapshot, o Options) (string, error) {
 	return scaledown.PriceFile(c.Cluster), nil
 }
 
-// Plan simulates where NodePools and Cluster Autoscaler's node groups settle, and which changes free nodes. Errors as of [NodePool].
+// Plan simulates the sizes at which NodePools and Cluster Autoscaler's node groups stabilize, and which changes free nodes. It returns the
+// same errors as [NodePool].
 func Plan(s *snapshot.Snapshot, p PlanOptions, o Options) (report.Report, error) {
 	if p.Files != nil {
 		return planFiles(s, p, o)

@@ -18,9 +18,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// measured runs the rules on the pods that look well to the API server but have other evidence: their node was read
-// or is being deleted, or an event or their status shows a past failure. These are the rules of explain, so up to
-// maxQuietPods a scan cannot miss what explain warns about.
+// measured runs the rules on pods whose status looks healthy, but that have other evidence: their node was read or is being deleted, or an
+// event or their status shows a past failure. These are the rules of explain, so up to maxQuietPods a scan cannot miss what explain warns
+// about.
 func (c *scanner) measured(pods map[string]*corev1.Pod) {
 	type group struct {
 		look *workload.Look
@@ -59,7 +59,7 @@ func (c *scanner) measured(pods map[string]*corev1.Pod) {
 	}
 }
 
-// withEvidence are the pods for measured, sorted by name. It also counts and names those whose throttling was read.
+// withEvidence returns the pods for measured, sorted by name, and the set of pods whose throttling was read. It also updates the counts.
 func (c *scanner) withEvidence(pods map[string]*corev1.Pod) ([]*corev1.Pod, map[string]bool) {
 	nodes, quiet, measured, usageOnly := map[string]bool{}, map[string]bool{}, map[string]bool{}, map[string]bool{}
 	usage := top.ReadUsage(c.s, nil)

@@ -16,7 +16,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// unreached are the pods on a node that is not ready, of which nothing else is known.
+// unreached are the pods on a NotReady node that show no other problem.
 type unreached struct {
 	pods      int
 	workloads []report.Subject
@@ -37,7 +37,7 @@ func (c *scanner) findSilent() {
 	}
 }
 
-// unreach counts the pods of a look on the nodes that are not ready, and gives the look of the others.
+// unreach attributes a group's pods on NotReady nodes to those nodes, and returns the group without them.
 func (c *scanner) unreach(look *workload.Look, owner string) *workload.Look {
 	rest := *look
 	rest.On = map[string]int{}
@@ -63,7 +63,7 @@ func (c *scanner) unreach(look *workload.Look, owner string) *workload.Look {
 	return &rest
 }
 
-// nodes judges those that say themselves that they are ill, and those that were read.
+// nodes checks the nodes that have an unhealthy condition, and those whose data was read.
 func (c *scanner) nodes() {
 	nodes, err := c.s.Nodes()
 	if err != nil && !absent(err) {
@@ -95,7 +95,7 @@ func (c *scanner) nodes() {
 	}
 }
 
-// node judges one, of which there may be no more than its name.
+// node checks one node, of which only the name may be known.
 func (c *scanner) node(node *corev1.Node) {
 	var since time.Time
 	for _, cond := range node.Status.Conditions {
@@ -138,7 +138,7 @@ func conditionsHealthy(node *corev1.Node) bool {
 	return isReady
 }
 
-// pools judges what keeps the nodes of NodePools and node groups, and names them.
+// pools checks what blocks the scale-down of NodePools and node groups, and returns their names.
 func (c *scanner) pools() (names []string) {
 	if c.options.Removal == nil {
 		c.options.Removal = ReadRemoval(c.s, c.options)

@@ -14,9 +14,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// The screen starts from what the user has just seen in kubectl: Kubernetes' own reason, unchanged.
+// The answer starts with the reason that the user has just seen in kubectl, unchanged.
 
-// statusReasons are the reasons in the status of a pod and of one container, or of its first that has any.
+// statusReasons are the reasons in the status of a pod and of one container: the selected one, or else the first with a reason.
 type statusReasons struct {
 	pod, waiting, terminated string
 	container                facts.Container
@@ -119,7 +119,7 @@ func (s statusReasons) line(shown string) string {
 	return check.Cut(strings.Join(parts, ", "), check.LongestHeadline)
 }
 
-// entitle gives the pod's findings the reasons that they explain.
+// entitle sets the title of each of the pod's findings to the status reason that it explains.
 func entitle(c *facts.Pod, findings []check.Finding) []check.Finding {
 	for i, f := range findings {
 		if f.Subject.Kind == "Pod" && (f.Severity != report.Info || f.Plays() == report.RoleCause) {

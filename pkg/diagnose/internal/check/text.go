@@ -20,7 +20,7 @@ func Percent(ratio float64) string {
 	return TrimZeros(strconv.FormatFloat(ratio*100, 'f', 1, 64)) + "%"
 }
 
-// Usec shows microseconds as a person reads them, exact to the digits shown.
+// Usec formats microseconds as µs, ms or s.
 func Usec(us float64) string {
 	switch {
 	case us >= 1e6:
@@ -32,8 +32,7 @@ func Usec(us float64) string {
 	}
 }
 
-// Bytes shows a size in the largest binary unit, exact where it divides and
-// with two decimals otherwise.
+// Bytes formats a size in the largest binary unit, with up to two decimals.
 func Bytes(b uint64) string {
 	units := []string{"", "Ki", "Mi", "Gi", "Ti", "Pi", "Ei"}
 	i, v := 0, float64(b)

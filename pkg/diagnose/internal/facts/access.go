@@ -10,7 +10,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// Access is what the user who collected a snapshot may do, according to SelfSubjectRulesReviews.
+// Access is the permissions of the user who collected a snapshot, from SelfSubjectRulesReviews.
 type Access []authorizationv1.SelfSubjectRulesReview
 
 // ReadAccess is empty if the snapshot has no reviews.

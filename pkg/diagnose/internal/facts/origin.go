@@ -15,7 +15,7 @@ import (
 type Origin struct {
 	// Generator is the last of the custom resources that own the object, if it was read or tried: an operator's, or an ApplicationSet.
 	Generator *values.Source
-	// Applied is the metadata of what a tool applies, the generator's or else the object's, and Manager is that tool.
+	// Applied is the metadata of the object that a tool applies: the generator, or else the object itself. Manager is that tool.
 	Applied *metav1.ObjectMeta
 	Manager Manager
 	// Labels are the pod's labels, overridden by those of Applied.

@@ -55,7 +55,7 @@ func neverTerminated(p *corev1.Pod, container string) bool {
 	})
 }
 
-// measure keeps one pod more than is needed, because the pod that asks may be among them.
+// measure finds and caches the healthy replicas. It keeps one more than needed, because the caller's own pod may be among them.
 func (r replicaIndex) measure(from *Node, key replicaKey) []*Pod {
 	var out []*Pod
 	for _, p := range from.Snap.Replicas(key.of) {

@@ -80,7 +80,7 @@ func (o *Workload) ReadyPods() (ready int32, known bool) {
 	return 0, false
 }
 
-// Workloads are those that a snapshot has.
+// Workloads indexes the workloads of a snapshot.
 type Workloads map[objectref.Object]*Workload
 
 // ReadWorkloads indexes all workloads, for callers that ask about many pods. A list that was not read adds none.
@@ -284,7 +284,7 @@ func (c *Pod) NamedNode() string {
 	return ""
 }
 
-// PodReady goes by the containers if the input lacks the pod's Ready condition.
+// PodReady reports whether a pod is Ready. It uses the container statuses if the input lacks the Ready condition.
 func PodReady(pod *corev1.Pod) bool {
 	if i := slices.IndexFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool { return c.Type == corev1.PodReady }); i >= 0 {
 		return pod.Status.Conditions[i].Status == corev1.ConditionTrue

@@ -21,7 +21,7 @@ type localAdmission struct {
 	pod *corev1.Pod
 }
 
-// admissionIn takes the LimitRanges of a namespace. Where they were not read, the pod shows their defaults.
+// admissionIn reads the LimitRanges of a namespace. If they were not read, their defaults are inferred from the pod.
 func admissionIn(s *snapshot.Snapshot, namespace string, pod *corev1.Pod) localAdmission {
 	ranges, err := s.LimitRanges()
 	a := localAdmission{ranges: inNamespace(ranges, namespace), pod: pod}
@@ -102,8 +102,8 @@ func (in intent) newDefaults() corev1.ResourceRequirements {
 	return admitted
 }
 
-// pinned also writes each request that the edit would move without being asked to. A request that a template lacks defaults to
-// the limit, before any LimitRange applies, so a new limit changes it.
+// pinned adds to the change each request that the edit would alter as a side effect. A request that a template lacks defaults to the limit,
+// before any LimitRange applies, so a new limit changes it.
 func (in intent) pinned(template *corev1.PodSpec) intent {
 	if template == nil || in.restores || facts.ContainerIn(template, in.want.Container) == nil {
 		return in

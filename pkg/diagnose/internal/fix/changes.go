@@ -57,8 +57,8 @@ type manifestPod struct {
 
 func (m manifestPod) ObjectJSON(change.Object) ([]byte, error) { return json.Marshal(m.pod) }
 
-// podFallback takes the subject pod for the template of its workload, if that was not read. An undo must not: admission may have
-// changed the pod. But its values are the ones in effect.
+// podFallback uses the subject pod in place of its workload's template, if that was not read. The pod's values are the ones in effect, but
+// an undo must not use them: admission may have changed them.
 type podFallback struct {
 	stored
 	subject report.Subject
@@ -68,7 +68,7 @@ func (p podFallback) standsIn(o change.Object) bool {
 	return !p.hasPodSpec(o) && p.podOf(o) != nil
 }
 
-// podOf is the subject, if it is a pod of a workload.
+// podOf returns the subject pod if it belongs to workload o.
 func (p podFallback) podOf(o change.Object) *corev1.Pod {
 	if p.s == nil || p.subject.Kind != "Pod" {
 		return nil

@@ -19,9 +19,9 @@ type injector struct {
 	mark      string // prefix of an annotation on the pods that it mutated
 	// requests and limits are the annotations of the pod's template for them.
 	requests, limits map[corev1.ResourceName]string
-	// where names the place for those that read no annotations.
+	// where names the place to edit for an injector that reads no annotations.
 	where string
-	// dropsDefaults: with one annotation, the container loses the amounts that have none.
+	// dropsDefaults: once any annotation is set, the container loses the default amounts that have no annotation.
 	dropsDefaults bool
 }
 
@@ -64,7 +64,7 @@ func injectorOf(pod *corev1.Pod, container string) (injector, bool) {
 	return injector{}, false
 }
 
-// resources are those that a container gets under a template's annotations, if it had others before.
+// resources applies the amounts in a template's annotations to a container's previous resources.
 func (by injector) resources(before corev1.ResourceRequirements, annotations map[string]string) corev1.ResourceRequirements {
 	read := func(keys map[corev1.ResourceName]string, amounts corev1.ResourceList) corev1.ResourceList {
 		amounts = facts.Merged(amounts, nil)
@@ -87,7 +87,7 @@ func inject(spec *corev1.PodSpec, annotations map[string]string, earlier *corev1
 	}
 }
 
-// annotations are those that set amounts. Amounts without an annotation are left out.
+// annotations converts amounts to the injector's annotations. Amounts without an annotation are left out.
 func (by injector) annotations(amounts corev1.ResourceRequirements) map[string]string {
 	values := map[string]string{}
 	annotate := func(keys map[corev1.ResourceName]string, amounts corev1.ResourceList) {
@@ -102,7 +102,7 @@ func (by injector) annotations(amounts corev1.ResourceRequirements) map[string]s
 	return values
 }
 
-// injectedBy plans a change of an injected container where its resources come from.
+// injectedBy plans a change of an injected container's resources: in annotations, or else in the injector's configuration.
 func (in intent) injectedBy(by injector, o *facts.Workload) plan {
 	if by.where != "" {
 		return plan{summary: in.setIn(by.where), delivery: fromPodSpec, applies: in.want}

@@ -15,9 +15,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// This file compares a fix with the pods that run. Their replacements also get whatever else the template has had since they started.
+// This file finds the other template changes, made since the running pods started, that a fix would roll out too.
 
-// pendingOf is what the pod lacks of the present template.
+// pendingOf is how the pod differs from the current template.
 var pendingOf = facts.OfPod(func(c *facts.Pod) facts.Pending {
 	o := facts.WorkloadOf(c)
 	if o == nil || !facts.Active(c.Object) {
@@ -26,7 +26,7 @@ var pendingOf = facts.OfPod(func(c *facts.Pod) facts.Pending {
 	return c.PendingFor(c.Object, o)
 })
 
-// pendingInRollout adds what the other replicas lack.
+// pendingInRollout is pendingOf for all replicas that the fix replaces.
 var pendingInRollout = facts.OfPod(func(c *facts.Pod) facts.Pending {
 	all, o := pendingOf(c), facts.WorkloadOf(c)
 	compared := map[string]bool{revisionLabels(c.Object): facts.Active(c.Object)}
@@ -54,7 +54,8 @@ func replacedWith(c *facts.Pod, o *facts.Workload) []*corev1.Pod {
 	return failingAlike(c)
 }
 
-// withPending adds to a plan what else the new pods get. If its steps would release that from a held rollout, it returns another plan.
+// withPending warns of the other template changes that the new pods get. If the steps would release those from a blocked rollout, it
+// returns a plan that does not.
 func (in intent) withPending(p plan) plan {
 	c, o := in.pod, facts.WorkloadOf(in.pod)
 	if o == nil || len(p.steps) == 0 {
@@ -146,7 +147,7 @@ func describePending(fields []facts.Difference, unseen, nameContainers bool) str
 	return check.Join(texts)
 }
 
-// withoutRelease is the fix that leaves a held rollout alone: a resize of the failing pods where that is possible, and else no command.
+// withoutRelease is the fix that leaves a blocked rollout alone: an in-place resize of the failing pods if possible, or else only advice.
 func (in intent) withoutRelease(holds string, made bool) plan {
 	c := in.pod
 	// A size that was computed for the template's settings does not suit a pod with others.
@@ -169,7 +170,7 @@ func (in intent) withoutRelease(holds string, made bool) plan {
 	return p
 }
 
-// resizablePeers are the first other pods that fail as this one does, each with its node.
+// resizablePeers are up to nine other pods that fail in the same way, each with its node.
 var resizablePeers = facts.OfPod(func(c *facts.Pod) (peers []*facts.Pod) {
 	const maxPeers = 9
 	for _, p := range failingAlike(c) {
@@ -180,7 +181,7 @@ var resizablePeers = facts.OfPod(func(c *facts.Pod) (peers []*facts.Pod) {
 	return peers
 })
 
-// releasing is the alternative to a fix that avoids a held rollout: the usual one, which releases it.
+// releasing returns the alternative to a fix that avoids a blocked rollout: the usual fix, which unblocks it.
 func (v verdict) releasing() []check.Remedy {
 	if !v.plan.avoidsRelease {
 		return nil

@@ -50,7 +50,7 @@ type share struct{ cpu, memory float64 }
 
 func (s share) most() float64 { return max(s.cpu, s.memory) }
 
-// shareOfNode is what a pod and the daemons of a new node request.
+// shareOfNode is the requests of a pod plus a node's daemons, as multiples of the present node's allocatable.
 func shareOfNode(c *facts.Pod, next *corev1.Pod) share {
 	pods := []*corev1.Pod{next}
 	if fit, known := c.FitOn(c.Node.Object, c.Object); known {
@@ -136,7 +136,8 @@ func tooSmall(c *facts.Pod, r corev1.NodeSelectorRequirement, need share) bool {
 	})
 }
 
-// exceeds reports whether a multiple of the node is beyond a requirement on a numeric label. unlabelled stands in for the node's value.
+// exceeds reports whether a node that is multiple times as large violates a requirement on a numeric label. unlabelled is the value to use
+// if the node lacks the label.
 func exceeds(r corev1.NodeSelectorRequirement, node *corev1.Node, unlabelled, multiple float64) bool {
 	present, err := strconv.ParseFloat(node.Labels[r.Key], 64)
 	if err != nil {

@@ -95,7 +95,7 @@ func (g Regression) violation(s *snapshot.Snapshot) *policy.Violation {
 	return cmp.Or(policy.Validate(pod), policy.LimitRanges(pod, ranges))
 }
 
-// newestAdmitted takes the amounts of the same resources from the newest older revision in which they pass the LimitRanges.
+// newestAdmitted restores the same resources from the newest older revision whose amounts pass the LimitRanges.
 func (g Regression) newestAdmitted(s *snapshot.Snapshot) (Regression, bool) {
 	unrelated := func(d facts.Difference) bool {
 		return !ofResources(d) || !slices.ContainsFunc(g.Fields, func(f facts.Difference) bool { return f.Container == d.Container && f.Resource == d.Resource })

@@ -19,7 +19,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// followUp is what brings a changed template to a pod. It has no steps where the controller does that by itself.
+// followUp is the extra steps that roll a changed template out to a pod. It has none if the controller does that by itself.
 type followUp struct {
 	steps change.Steps
 	// why explains the steps, and byHand replaces them in a fix without commands.
@@ -27,7 +27,7 @@ type followUp struct {
 	cautions    report.Cautions
 	// cautionsByHand go with byHand, if those of the steps refer to a command.
 	cautionsByHand report.Cautions
-	// releases names what holds the rollout back, if the steps end that. It is the subject of a sentence.
+	// releases names what blocks the rollout, if the steps unblock it. It is the subject of a sentence.
 	releases string
 }
 
@@ -61,8 +61,8 @@ func holdsUntilDeleted(o *facts.Workload) string {
 	return ""
 }
 
-// deletingFailed deletes the failing pods of a workload that replaces none by itself. Ready replicas of one service must not go at
-// once, so these are left to the user.
+// deletingFailed deletes the failing pods of a workload that does not replace pods by itself. Other Ready replicas are left to the user,
+// because they must not all be deleted at once.
 func deletingFailed(c *facts.Pod, o *facts.Workload) followUp {
 	why, pods := "With updateStrategy OnDelete only a deleted pod is replaced.", []*corev1.Pod{c.Object}
 	if o.Kind == "ReplicaSet" {
@@ -208,8 +208,8 @@ func statefulSetRollout(c *facts.Pod, o *facts.Workload) followUp {
 	return followUp{f.steps.Then(d.steps), check.Sentences(f.why, d.why), check.Sentences(f.byHand, d.byHand), d.cautions.And(f.cautions), d.cautionsByHand.And(f.cautions), f.releases}
 }
 
-// blockingPods are the pods of a StatefulSet that are not ready, from an index on: each of them stops the rollout, and with
-// OrderedReady the creation of the pods above it. With always, this pod is among them even if it is ready.
+// blockingPods are a StatefulSet's unready pods with an index of at least from. Each blocks the rollout, and with OrderedReady the creation
+// of the pods above it. With always, this pod is included even if it is ready.
 func blockingPods(c *facts.Pod, o *facts.Workload, from int32, always bool) []*corev1.Pod {
 	var out []*corev1.Pod
 	for _, p := range facts.ReplicasOf(c) {
@@ -249,7 +249,7 @@ func podAt(set *appsv1.StatefulSet, index int32) string {
 	return fmt.Sprintf("%s-%d", set.Name, index)
 }
 
-// stalled says why a rollout that needs no help has not replaced the pod, and where to look.
+// stalled explains why an automatic rollout has not replaced the pod, and where to look.
 func stalled(c *facts.Pod, o *facts.Workload) plan {
 	if o.Deployment != nil {
 		for _, cond := range o.Deployment.Status.Conditions {

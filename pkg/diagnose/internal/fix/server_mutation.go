@@ -16,7 +16,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/dryrun"
 )
 
-// mutator stands for whatever changes a pod on admission. The API server does not say which one did.
+// mutator names whatever changes a pod on admission. The API server does not say which webhook or policy did.
 const mutator = "a mutating webhook or policy"
 
 // withAdmission adds the API server's answer to a verdict. A pod that admission has changed is checked again as it was admitted.
@@ -46,7 +46,7 @@ func withAdmission(v verdict, answer admission) verdict {
 	return v
 }
 
-// overwritten is set if admission takes back what the fix is for, so that the command would only restart the pods.
+// overwritten returns a violation if admission reverts the main change of the fix, so that the command would only restart the pods.
 func (v verdict) overwritten(admitted *dryrun.Pod, predicted map[amountField]string) *policy.Violation {
 	want := v.intent.want
 	violation := func(name corev1.ResourceName, detail string) *policy.Violation {
@@ -87,7 +87,7 @@ func (in intent) mainFields() (fields []amountField) {
 	return fields
 }
 
-// unforeseen names the amounts that the fix changes in another way than the local model predicts.
+// unforeseen names the amounts that change with the fix, but differently than the local model predicts.
 func (a admission) unforeseen(predicted map[amountField]string) (texts []string) {
 	if a.before == nil {
 		return nil

@@ -73,7 +73,7 @@ func (in intent) edit(o *facts.Workload) change.Steps {
 	return change.EditArguments(o.Object, before, after)
 }
 
-// editTemplate adds to an edit of the template what brings it to the pod, or says where to make it if a command would be undone.
+// editTemplate adds the steps that roll a template edit out to the pod, or says where to make the edit if a command would be reverted.
 func (in intent) editTemplate(o *facts.Workload, edit change.Steps) plan {
 	next := followUpOf(in.pod, o)
 	p := plan{summary: check.Sentences(in.summary, next.why), cautions: next.cautions, steps: edit.Then(next.steps), delivery: byRollout, applies: in.want}
@@ -98,8 +98,8 @@ func (in intent) editTemplate(o *facts.Workload, edit change.Steps) plan {
 	return p
 }
 
-// diffTemplate splits the change into what the template lacks, and what it has already. A value that goes further in the
-// direction of the change counts as there, so that a fix never takes back an earlier one.
+// diffTemplate splits the change into the parts that the template lacks and those that it already has. A value beyond the requested one
+// counts as present, so that a fix never reverts an earlier one.
 func (in intent) diffTemplate(o *facts.Workload) (missing change.Resources, has []string) {
 	c := in.pod
 	split := func(want, now, template corev1.ResourceList, kind string) corev1.ResourceList {
@@ -230,7 +230,7 @@ func leftOver(c *facts.Pod, alreadyFixed string) plan {
 		cautions: report.Warn(report.CautionDataLoss, "Its logs are deleted with it."), steps: change.Delete(change.Pod(c.Object.Namespace, c.Object.Name))}
 }
 
-// newerReplica names the newest pod of the workload if it is of another revision and has the fix that an ended pod lacks.
+// newerReplica names the workload's newest pod if it is of another revision and has the fix that this terminated pod lacks.
 func (in intent) newerReplica() string {
 	c := in.pod
 	has := func(pod *corev1.Pod) bool {

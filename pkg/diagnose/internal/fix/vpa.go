@@ -25,9 +25,9 @@ const vpaKind = "VerticalPodAutoscaler"
 // vpa is what the VerticalPodAutoscaler of a pod's workload does to one of its containers.
 type vpa struct {
 	change.Object
-	// notes are what its webhook did to this pod, such as "memory request" or "cpu capped to maxAllowed".
+	// notes are its webhook's changes to this pod, such as "memory request" or "cpu capped to maxAllowed".
 	notes []string
-	// spec is nil if the object was not read. Otherwise it decides, because the next pod is admitted by it.
+	// spec is nil if the object was not read. Otherwise it takes precedence over notes, because it applies to the next pod.
 	spec   *vpaSpec
 	policy vpaPolicy
 	meta   metav1.ObjectMeta
@@ -53,7 +53,7 @@ func decodeVPAPolicy(entry json.RawMessage) (p vpaPolicy) {
 	return p
 }
 
-// listedVPA is what decides whether a VerticalPodAutoscaler controls a pod.
+// listedVPA has the fields that decide whether a VerticalPodAutoscaler controls a pod.
 type listedVPA struct {
 	Metadata metav1.ObjectMeta
 	Spec     struct {
@@ -62,8 +62,9 @@ type listedVPA struct {
 	}
 }
 
-// targeting names the VerticalPodAutoscaler that admits the workload's next pod, "" for none. As in the admission controller, that is
-// the oldest one that is not Off, and then the first by name. noted has updated the pod, and counts unless the list rules it out.
+// targeting names the VerticalPodAutoscaler that applies to the workload's next pod, "" for none. As in the admission controller, that is
+// the oldest one that is not Off, and then the first by name. noted is the VPA that updated this pod, and counts unless the list rules it
+// out.
 func targeting(c *facts.Pod, noted string) string {
 	const listName = "verticalpodautoscalers"
 	var list struct{ Items []listedVPA }
@@ -137,7 +138,7 @@ func (v *vpa) controls(name corev1.ResourceName) (request, limit bool) {
 	return request, request && v.policy.ControlledValues != "RequestsOnly"
 }
 
-// bounds are the fields of the policy that make the VPA set a request. It rejects a minAllowed above maxAllowed.
+// bounds names the policy fields to set so that the VPA chooses request. It may need both, because minAllowed must not exceed maxAllowed.
 func (v *vpa) bounds(name corev1.ResourceName, now, request resource.Quantity) []string {
 	moved, opposite, bound, direction := "minAllowed", "maxAllowed", v.policy.MaxAllowed, 1
 	if request.Cmp(now) < 0 {

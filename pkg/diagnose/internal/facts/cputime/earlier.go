@@ -9,7 +9,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/lastrun"
 )
 
-// fromRecordedRun measures the run that ended as the container last did. It stands for a later run until that has outlived it.
+// fromRecordedRun measures the recorded run that matches the container's last termination. It is not used once the current run has lasted
+// twice as long.
 func fromRecordedRun(c *facts.Pod, k facts.Container) (Measurement, bool) {
 	r, ok := lastrun.OfEnd(c, k)
 	if !ok || !r.End.Failed() {
@@ -30,7 +31,7 @@ func fromRecordedRun(c *facts.Pod, k facts.Container) (Measurement, bool) {
 	return m.For(c, Container{Container: k}), m.Limited() && m.Throttles()
 }
 
-// busyInRecordedRun reports whether the run that ended as the container last did was CPU-bound.
+// busyInRecordedRun reports whether the recorded run that matches the container's last termination was CPU-bound.
 func busyInRecordedRun(c *facts.Pod, k facts.Container) (b Busy, busy bool) {
 	r, ok := lastrun.OfEnd(c, k)
 	if !ok {
@@ -47,8 +48,8 @@ func busyInRecordedRun(c *facts.Pod, k facts.Container) (b Busy, busy bool) {
 	return b, share >= busyShare
 }
 
-// fromPodUsage infers throttling where the pod's cgroup has no quota, because another container has no limit. The pod's CPU time outlives
-// the runs: if it is what the limit allows in their time, and the pod waited meanwhile, then the limit held them back.
+// fromPodUsage infers throttling if the pod's cgroup has no quota, because another container has no limit. The pod's CPU time survives
+// restarts: if it matches what the limit allows for the runs, and the pod also waited for CPU, the runs were throttled.
 func fromPodUsage(c *facts.Pod, k facts.Container) (Measurement, bool) {
 	limit := k.Resources.Limits.Cpu().AsApproximateFloat64()
 	if c.GroupsErr != nil || k.Status == nil || limit <= 0 || QuotaDisabled(c) || !readBetweenRuns(c, k) {

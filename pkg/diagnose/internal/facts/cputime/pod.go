@@ -39,7 +39,7 @@ var Containers = facts.OfPod(func(c *facts.Pod) []Container {
 // UsecPerTick is a tick of /proc/stat: USER_HZ is 100 wherever Kubernetes runs.
 const UsecPerTick = 10_000
 
-// WorkedUsec is time in user mode and in the kernel. usage_usec of the root includes stolen time.
+// WorkedUsec is a cgroup's user plus system CPU time. It is used because the root's usage_usec includes steal time.
 func WorkedUsec(g cgroup.Group) (uint64, bool) {
 	s, err := g.CPUStat()
 	if err != nil {

@@ -22,7 +22,7 @@ type Total struct {
 	secondReading string
 }
 
-// Totals stand in for cgroup v2 files that were not read.
+// Totals are the counters to use if the cgroup v2 files were not read.
 var Totals = facts.OfPod(func(c *facts.Pod) []Total {
 	if c.GroupsErr == nil || c.Ended() || c.UID == "" {
 		return nil
@@ -36,7 +36,7 @@ var Totals = facts.OfPod(func(c *facts.Pod) []Total {
 func kubeletTotals(c *facts.Pod) []Total {
 	groups, err := c.OwnCadvisor()
 	if err != nil {
-		// If nobody asked the kubelet, the gap of the cgroups is enough.
+		// If the kubelet was not queried, the gap of the cgroups is enough.
 		if reason := snapshot.Reason(err); reason != snapshot.ReasonNotCollected && reason != snapshot.ReasonRefused {
 			c.Gaps.AddError("nodes/"+c.Node.Name+"/"+facts.CadvisorFile, err, "whether containers were throttled since they started", facts.KubeletFix(err, "/metrics/cadvisor"))
 		}

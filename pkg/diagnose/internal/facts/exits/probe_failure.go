@@ -109,9 +109,8 @@ func DuringRun(end *corev1.ContainerStateTerminated, t time.Time) bool {
 	return !t.Before(end.StartedAt.Time) && !t.After(end.FinishedAt.Add(2*time.Second))
 }
 
-// beforeFirstPass reports whether the kubelet gave up so soon after the start that no probe can
-// have passed: the first comes after initialDelaySeconds, and as many as failureThreshold
-// in a row have to fail, each a period after the one before.
+// beforeFirstPass reports whether the kubelet stopped the container so soon that no probe can have passed. The first probe runs after
+// initialDelaySeconds, and then failureThreshold probes must fail, periodSeconds apart.
 func (p ProbeFailure) beforeFirstPass(k facts.Container, end *corev1.ContainerStateTerminated) bool {
 	if k.StartupProbe != nil || p.Probe == nil || end.StartedAt.IsZero() {
 		return false

@@ -1,5 +1,5 @@
-// Package inuse says how much a container or a node uses, by whichever source was read: cgroup files, the kubelet, the Metrics
-// API or history.
+// Package inuse measures the usage of a container or a node from whichever source was read: cgroup files, the kubelet, the Metrics API or
+// history.
 package inuse
 
 import (
@@ -17,7 +17,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// MemoryOf takes the current reading of a running container from the source that shows most.
+// MemoryOf returns the current memory of a running container, from the most detailed source.
 func MemoryOf(c *facts.Pod, k facts.Container) (Memory, bool) {
 	if !k.Running() || c.Node.Name == "" {
 		return Memory{}, false
@@ -39,7 +39,7 @@ func MemoryOf(c *facts.Pod, k facts.Container) (Memory, bool) {
 	return best, best.Total > 0
 }
 
-// limitFromSpec stands in for memory.max. A resize may not have reached the cgroup, so it proves nothing.
+// limitFromSpec takes the limit from the spec instead of memory.max. A resize may not have reached the cgroup, so it is never proven.
 func (m *Memory) limitFromSpec(c *facts.Pod, k facts.Container) {
 	if own := memcg.OwnLimits(k); len(own) > 0 {
 		m.Limit = own[0]
@@ -60,7 +60,7 @@ const (
 	workingSet = "the working set, which includes active page cache"
 )
 
-// takeStat notes the keys of memory.stat, of which cgroup v1 names two otherwise and prefixes the sums of its hierarchy.
+// takeStat records the keys of memory.stat. cgroup v1 has other names for anon and file, and prefixes hierarchical sums with total_.
 func (m *Memory) takeStat(c *facts.Pod, file string, stat cgroup.MemoryStat) {
 	for _, part := range []struct {
 		to    *uint64
@@ -129,7 +129,7 @@ func OfGroup(c *facts.Pod, g memcg.Group) (m Memory) {
 	return m
 }
 
-// v1Group is the memory group of cgroup v1 that stands for a container: its own, or that of a pod which has no other.
+// v1Group is a container's cgroup v1 memory group, or the pod's if it is the only container.
 func v1Group(c *facts.Pod, k facts.Container) (g cgroup.V1Group, own, ok bool) {
 	if c.Mode != cgroup.V1 && c.Mode != cgroup.Hybrid {
 		return g, false, false
@@ -145,7 +145,7 @@ func v1Group(c *facts.Pod, k facts.Container) (g cgroup.V1Group, own, ok bool) {
 	return pod, false, ok && c.OnlyContainerName() == k.Name
 }
 
-// KillsIn counts the processes that were OOM-killed in a container which runs on, by cgroup v1 or by the kubelet.
+// KillsIn counts the OOM-killed processes of a container that is still running, from cgroup v1 or the kubelet.
 func KillsIn(c *facts.Pod, k facts.Container) (uint64, report.Evidence) {
 	const means = "of the current container"
 	if !k.Running() || k.Status.ContainerID == "" {
@@ -175,7 +175,7 @@ func byV1(c *facts.Pod, k facts.Container) (m Memory) {
 	return m.estimated(Usage)
 }
 
-// Counters are those that the kubelet reports of a container by its ID, or for "" of the pod's own cgroup.
+// Counters returns the kubelet's counters for a container ID, or for the pod's cgroup if id is "".
 func Counters(c *facts.Pod, id string) (kubeletstats.Counters, bool) {
 	if c.Node.Name == "" || c.UID == "" {
 		return kubeletstats.Counters{}, false
@@ -220,7 +220,7 @@ func bySummary(c *facts.Pod, k facts.Container) (m Memory) {
 	return m.estimated(WorkingSet)
 }
 
-// Text is the whole, with its limit if that is not 0, and the parts that matter.
+// Text describes the total usage, the limit if it is not 0, and the significant parts of the usage.
 func (m Memory) Text(limit uint64) string {
 	text := check.Bytes(m.Total) + ", no limit"
 	if limit > 0 {
@@ -246,7 +246,7 @@ func (m Memory) Text(limit uint64) string {
 	return text
 }
 
-// OfPod are figures of what the first few containers of a pod use, or only one of them.
+// OfPod returns usage figures for the first two containers of a pod, or for the container named only.
 func OfPod(c *facts.Pod, only string) (figures []report.Figure, because []report.Evidence) {
 	const most = 2
 	var memory, cpu []string
@@ -273,7 +273,7 @@ func OfPod(c *facts.Pod, only string) (figures []report.Figure, because []report
 	return slices.DeleteFunc(figures, func(f report.Figure) bool { return f.Text == "" }), because
 }
 
-// CPUOf is how many CPUs a container uses, on the kubelet's average of the last 10 to 15 seconds.
+// CPUOf is a container's usage in CPUs: the kubelet's average of the last 10 to 15 seconds, or else that of the Metrics API.
 func CPUOf(c *facts.Pod, k facts.Container) (float64, report.Evidence, bool) {
 	if !k.Running() || c.Node.Name == "" {
 		return 0, report.Evidence{}, false

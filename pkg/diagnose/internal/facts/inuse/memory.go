@@ -29,7 +29,7 @@ type Memory struct {
 	// Because is the evidence for the amounts.
 	Because []report.Evidence
 
-	// HeldBecause replaces Because as the evidence for Held, and arithmetic is its sum.
+	// HeldBecause replaces Because as the evidence for Held, and Arithmetic shows how Held was computed.
 	HeldBecause, LimitBecause []report.Evidence
 	Arithmetic                string
 }
@@ -50,7 +50,7 @@ const (
 	Unreclaimable
 )
 
-// Share is the part of the limit that swap cannot free, 0 without a limit.
+// Share is the share of the limit that swapping cannot free, 0 without a limit.
 func (m Memory) Share() float64 {
 	if m.Limit == 0 {
 		return 0
@@ -76,7 +76,7 @@ func (m Memory) NearLimit() facts.Answer {
 // NeverHigher reports whether a peak is about the same as a usage, and left some of the limit free.
 func NeverHigher(peak, usage, limit uint64) bool { return peak <= min(usage+limit/50, limit/100*97) }
 
-// take notes an amount with its source, unless no machine has so much.
+// take records an amount with its evidence, unless it is 0 or implausibly large.
 func (m *Memory) take(to *uint64, amount uint64, e report.Evidence) {
 	if amount > 0 && amount < 1<<60 {
 		*to, e.Value = amount, fmt.Sprint(amount)

@@ -13,7 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// OfNode are figures of what a node uses.
+// OfNode returns the figures of a node's CPU and memory usage.
 func OfNode(n *facts.Node) (figures []report.Figure, because []report.Evidence) {
 	add := func(name string, used, all float64, text string, e ...report.Evidence) {
 		if all > 0 {
@@ -66,7 +66,7 @@ func NearlyFull(n *facts.Node) bool {
 	return all > 0 && float64(*stats.Node.Memory.WorkingSet) > (1-little)*all
 }
 
-// forPods says where the memory of a node is of which pods may have less than three quarters.
+// forPods explains where a node's memory goes if less than three quarters of it is allocatable.
 func forPods(n *facts.Node) (report.Figure, []report.Evidence, bool) {
 	if n.Object == nil {
 		return report.Figure{}, nil, false

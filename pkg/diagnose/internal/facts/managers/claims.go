@@ -107,7 +107,7 @@ func (d sliceDevice) number(names ...string) (int, bool) {
 
 type draDeviceID struct{ driver, pool, name string }
 
-// dra is what the API has of Dynamic Resource Allocation for a node.
+// dra is the Dynamic Resource Allocation objects for a node.
 type dra struct {
 	claims               map[string]*resourceClaim // by namespace/name
 	devices              map[draDeviceID]sliceDevice
@@ -146,7 +146,7 @@ var deviceClassesOf = facts.OfNode(func(n *facts.Node) func() ([]deviceClass, er
 // Claim is a container's use of a ResourceClaim.
 type Claim struct {
 	Namespace, Name string
-	// Read is false if the snapshot lacks the object, and Missing is true if the API server does.
+	// Read is false if the snapshot lacks the object. Missing is true if the API server reported it as not found.
 	Read, Missing, Allocated bool
 	requests                 []deviceRequest
 	results                  []allocatedDevice
@@ -219,7 +219,7 @@ func claimNamed(n *facts.Node, namespace, name, request string) Claim {
 	return c
 }
 
-// MissingClass names a DeviceClass that the claim requests and the cluster lacks, "" if none is known to.
+// MissingClass names a DeviceClass that the claim requests and the cluster lacks. It is "" if there is none, or that is not known.
 func (c Claim) MissingClass(n *facts.Node) string {
 	classes, err := deviceClassesOf(n)()
 	if err != nil || n.Snap.Partial("cluster/deviceclasses.json") != nil {

@@ -20,10 +20,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Device is one of a device plugin or a DRA driver. Without Nodes it has no NUMA affinity, unless Unplaced is set.
+// Device is a device of a device plugin or a DRA driver. Without Nodes it has no NUMA affinity, unless Unplaced is set.
 type Device struct {
 	podresources.Device
-	// Unplaced is set if nothing that was read locates the device.
+	// Unplaced is set if the device's NUMA node is unknown.
 	Unplaced bool
 	// Inferred is set if the position comes from sysfs, and no allocated device shows that the plugin reports the same.
 	Inferred bool
@@ -50,7 +50,7 @@ type pluginDevices struct {
 	all []Device
 	// complete is set if they include the free ones.
 	complete bool
-	// saved is the answer of the PodResources API, which a bundle made by hand can hold.
+	// saved is the response of the PodResources API, which a hand-made bundle can include.
 	saved *podresources.Resources
 	err   error
 }
@@ -152,7 +152,7 @@ func (d *Device) record(node int, holders []DeviceHolder) {
 	}
 }
 
-// byResource splits sorted devices.
+// byResource groups sorted devices by resource name.
 func byResource(all []Device) iter.Seq[[]Device] {
 	return func(yield func([]Device) bool) {
 		for len(all) > 0 {
@@ -168,7 +168,7 @@ func byResource(all []Device) iter.Seq[[]Device] {
 	}
 }
 
-// locate places the free devices of one resource by sysfs, unless the allocated ones show that the plugin reports something else.
+// locate sets the NUMA nodes of a resource's free devices from sysfs, unless the allocated ones show that the plugin reports others.
 func (n *Node) locate(devices []Device) {
 	var confirmed, contradicted, withAffinity, withoutAffinity bool
 	for _, d := range devices {

@@ -15,7 +15,7 @@ type Possibility struct {
 	*Replay
 }
 
-// Possibilities are those for a pod whose devices' positions matter and are unknown.
+// Possibilities are the replays of a pod whose admission depends on unknown NUMA nodes of its devices.
 type Possibilities struct {
 	Resources          []string
 	Admitted, Rejected []Possibility

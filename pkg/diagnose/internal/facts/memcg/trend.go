@@ -15,7 +15,7 @@ type Peak struct {
 	Because []report.Evidence
 }
 
-// PeakOf takes the current page cache off memory.peak. That underestimates a peak that came before the cache.
+// PeakOf subtracts the current page cache from memory.peak. That underestimates a peak that occurred before the cache filled.
 func PeakOf(c *facts.Pod, g cgroup.Group) (Peak, bool) {
 	peak, errPeak := g.MemoryPeak()
 	current, errCurrent := g.MemoryCurrent()
@@ -47,7 +47,7 @@ type Trend struct {
 	Because   []report.Evidence
 }
 
-// TrendOf reads the container's cgroup. The status lags behind a restart, so for an only container the pod's cgroup stands in.
+// TrendOf reads the container's cgroup. The status lags behind a restart, so the pod's cgroup is used if it has only this container.
 func TrendOf(c *facts.Pod, k facts.Container) (Trend, bool) {
 	if c.GroupsErr != nil || c.First == nil || c.WallUsec == 0 {
 		return Trend{}, false
@@ -81,7 +81,7 @@ func (t Trend) Grew() uint64 { return t.Now - min(t.Now, t.Before) }
 // PerSecond is the growth in bytes.
 func (t Trend) PerSecond() float64 { return float64(t.Grew()) / t.Over.Seconds() }
 
-// Growing reports growth beyond what allocators do at rest.
+// Growing reports whether growth exceeds the normal fluctuation of an idle allocator.
 func (t Trend) Growing() bool { return t.Grew() >= 512<<10 }
 
 // Left is the time until a limit is reached at this rate, at most a year.

@@ -26,7 +26,7 @@ func (p *Profile) allProcesses() []Process {
 	return kill.Processes
 }
 
-// recognizeApp follows the recognition of the runtime. The strongest sign counts.
+// recognizeApp identifies the application, after the runtime. The signs are tried from strongest to weakest.
 func (p *Profile) recognizeApp() {
 	image, processes := p.Container.Image, p.allProcesses()
 	signs := []func(*program.Runtime) bool{
@@ -94,7 +94,7 @@ func (p *Profile) imageCounts(r program.Runtime) bool {
 	return k.Command == nil && !p.isChore(r)
 }
 
-// imageShowsApp is [Profile.imageCounts] for an application. If its runtime was seen, another command is taken for a start script.
+// imageShowsApp is [Profile.imageCounts] for an application. If its runtime was seen, a custom command is assumed to be a start script.
 func (p *Profile) imageShowsApp(r program.Runtime) bool {
 	runtimeSeen := p.Basis > ByImage && !p.isChore(r)
 	return runtimeSeen || p.imageCounts(r)

@@ -11,7 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// recordedProfile is the program as a recorded run showed it, nil without one. It is the same whatever the container does now.
+// recordedProfile builds the profile from a recorded run, nil without one. It does not depend on the container's current processes.
 func recordedProfile(c *facts.Pod, k facts.Container) *Profile {
 	r, ok := lastrun.Of(c, k)
 	if !ok || len(r.Processes) == 0 || (r.End == nil && r.Own && k.Running()) {
@@ -23,7 +23,7 @@ func recordedProfile(c *facts.Pod, k facts.Container) *Profile {
 	return p
 }
 
-// ProcessesIn are those of a recorded run near its peak, largest first.
+// ProcessesIn returns the processes of a recorded run near its peak, largest first.
 func ProcessesIn(r lastrun.Run) []Process {
 	var out []Process
 	for _, seen := range r.Processes {
@@ -40,7 +40,7 @@ func ProcessesIn(r lastrun.Run) []Process {
 	return largestFirst(out)
 }
 
-// ToRecord are the running processes of a container as a run keeps them.
+// ToRecord converts a container's running processes to the form that a recorded run stores.
 func ToRecord(c *facts.Pod, k facts.Container) []runs.Process {
 	var out []runs.Process
 	for _, p := range processesOf(c, k) {

@@ -17,7 +17,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// combinedDeletion finds the event that stands for many deletions of a controller, and names only the last pod.
+// combinedDeletion finds a controller's aggregated event for many deletions, which names only the last pod.
 func (l *Log) combinedDeletion(controller workload.Subject, at time.Time) (Sign, bool) {
 	for _, s := range l.signs[controller] {
 		covers := !facts.FirstSeen(*s.Event).After(at.Add(together)) && at.Sub(facts.LastSeen(*s.Event)) <= drainTime
@@ -52,7 +52,7 @@ func (l *Log) byController(r *Record, deleted Sign) verdict {
 	return v
 }
 
-// byStatefulSet tells a scale-in from a rollout, after which a pod of the same name follows.
+// byStatefulSet distinguishes a scale-in from a rollout, in which a pod of the same name is created afterwards.
 func (l *Log) byStatefulSet(v verdict, r *Record, at time.Time) verdict {
 	name := r.Subject.Name
 	if slices.ContainsFunc(l.signs[r.Controller].between(at, at.Add(drainTime)), func(s Sign) bool { return s.Role == trace.Creates && s.Pod == name }) {
@@ -81,7 +81,7 @@ func revisionOf(set facts.Workload) int {
 	return n
 }
 
-// byReplicaSet tells a rollout from a scale-in, in which no other ReplicaSet takes over.
+// byReplicaSet distinguishes a rollout from a scale-in, in which no other ReplicaSet takes over.
 func (l *Log) byReplicaSet(v verdict, w, set workload.Subject, at time.Time) verdict {
 	if w == set {
 		if _, read := l.objects[set]; read {

@@ -37,17 +37,17 @@ const (
 	consequence
 )
 
-// episode is a time in which something took the pods off a node.
+// episode is a period in which pods were removed from a node for one cause.
 type episode struct {
 	verdict
 	strength strength
-	// at is when it began. The kubelet reports a cordon late, so pods can stop from earlier on.
+	// at is when it began. from is earlier, because the kubelet reports a cordon late.
 	from, at, until time.Time
 }
 
 func (e episode) covers(t time.Time) bool { return !t.Before(e.from) && !t.After(e.until) }
 
-// ofPod is the verdict for a pod that stopped during the episode, and that anyone may have deleted.
+// ofPod is the verdict for a pod that stopped during the episode. It is never proven, because anyone may have deleted the pod.
 func (e episode) ofPod(stopped time.Time) verdict {
 	if e.strength >= observed && stopped.Sub(e.at) > drainTime {
 		return e.atMost(report.Possible)
@@ -76,7 +76,7 @@ func (n *node) strongest(fits func(episode) bool) (found episode, ok bool) {
 	return found, ok
 }
 
-// failedAt is the failure of a condition from which the node had not recovered at a moment.
+// failedAt returns the first failed condition from which the node had not recovered at time t.
 func (n *node) failedAt(t time.Time) (Sign, bool) {
 	if n == nil {
 		return Sign{}, false
@@ -126,7 +126,7 @@ func (l *Log) readNodes() {
 	}
 }
 
-// findEnd takes the first of the strongest episodes that lasted until the node was deleted, or last until now.
+// findEnd picks the first of the strongest episodes that lasted until the node was deleted, or are still in progress.
 func (n *node) findEnd() {
 	for i, e := range n.episodes {
 		lasts := e.covers(n.gone) || n.gone.IsZero() && e.until.Equal(forever)
@@ -136,7 +136,7 @@ func (n *node) findEnd() {
 	}
 }
 
-// episodeFrom is one that lasts until the node is deleted, or until a sign with the role ends it.
+// episodeFrom builds an episode that lasts until the node is deleted, or until a later sign matches ends.
 func (n *node) episodeFrom(at time.Time, v verdict, s strength, ends func(Sign) bool) episode {
 	const podGC = 2 * time.Minute // the pods of a deleted node are collected after 40 s
 	e := episode{verdict: v, strength: s, from: at.Add(-together), at: at, until: forever}
@@ -181,7 +181,7 @@ func (n *node) announcements() (out []episode) {
 	return out
 }
 
-// actors are the signs of those that drain a node without an event.
+// actors is the evidence of components that drain a node without recording an event.
 type actors struct {
 	// handler is a workload of the termination handler, and upgrade a node that an upgrade of its EKS node group has tainted.
 	handler, upgrade []report.Evidence
@@ -218,7 +218,7 @@ func strongestTaint(taints []corev1.Taint) (found trace.Taint, of corev1.Taint, 
 	return found, of, ok
 }
 
-// cordons are the drains, as far as a cordon shows one.
+// cordons returns the drains that a cordon suggests.
 func (n *node) cordons(a actors) (out []episode) {
 	add := func(at time.Time, actor string, because report.Evidence) {
 		if len(out) == 0 || !out[len(out)-1].covers(at) { // a kubelet that restarts reports the cordon again
@@ -246,7 +246,7 @@ func (n *node) cordons(a actors) (out []episode) {
 	return out
 }
 
-// explainCordon adds what a drain was for, from what came before and after it.
+// explainCordon infers the purpose of a drain from the signs before and after it.
 func (n *node) explainCordon(e *episode, a actors) {
 	const reaction = 2 * time.Minute // of a handler that polls
 	if warned, ok := n.signs.last(trace.Warns, e.at.Add(-reaction), e.at.Add(together)); ok {
@@ -277,7 +277,7 @@ func (n *node) explainCordon(e *episode, a actors) {
 	}
 }
 
-// mayBeInNodeGroup reports whether the node has the taint of an upgrade, or was terminated from outside as one of a group is.
+// mayBeInNodeGroup reports whether the node has the taint of an EKS upgrade, or was deleted by the cloud controller and not by Karpenter.
 func (n *node) mayBeInNodeGroup() bool {
 	if n.object != nil {
 		t, _, ok := strongestTaint(n.object.Spec.Taints)
@@ -287,7 +287,7 @@ func (n *node) mayBeInNodeGroup() bool {
 	return !ofKarpenter && slices.ContainsFunc(n.signs, func(s Sign) bool { return s.Actor == trace.CloudController })
 }
 
-// losses are the deletions of the node, which begin with its failure if it had one.
+// losses returns the deletions of the node. Each begins when the node failed, if it did.
 func (n *node) losses() (out []episode) {
 	for _, s := range n.signs {
 		if s.Role != trace.Vanishes {
@@ -354,12 +354,12 @@ func (l *Log) HasNode(name string) bool {
 	return object != nil
 }
 
-// Announced is Karpenter's or another actor's event that it removes a node.
+// Announced returns the last event in which Karpenter or another actor reports that it is removing a node.
 func (l *Log) Announced(name string) (Sign, bool) {
 	return l.signs[workload.Subject{Kind: "Node", Name: name}].last(trace.Removes, always, forever)
 }
 
-// lastSeen is the evidence that a node has existed.
+// lastSeen returns the node's latest event, which proves that it existed.
 func (l *Log) lastSeen(name string) (e corev1.Event, ok bool) {
 	events, _ := l.snap.Events()
 	for _, other := range events {

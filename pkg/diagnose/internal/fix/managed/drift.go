@@ -25,7 +25,7 @@ func (o *object) editedAmounts(container string) (fields []string) {
 	return fields
 }
 
-// keepAmounts records that the values now hold all of a container's requests and limits, and so the edits of them.
+// keepAmounts records that the new values include all of a container's requests and limits, which supersedes kubectl's edits of them.
 func (l *locator) keepAmounts(r resize) {
 	for _, field := range l.object.editedAmounts(r.container) {
 		side, name, _ := strings.Cut(field, ".")
@@ -38,7 +38,7 @@ func (l *locator) keepAmounts(r resize) {
 	}
 }
 
-// meetDrift names the edits that the chart's next upgrade meets, apart from those that its values already have.
+// meetDrift warns of the kubectl edits that the next upgrade affects, except those that the values already have.
 func (l *locator) meetDrift() {
 	o := l.object
 	unkept := slices.DeleteFunc(slices.Clone(o.drift), func(e writers.Edit) bool { return slices.Contains(l.kept, e) || l.inValues(e) })
@@ -51,7 +51,8 @@ func (l *locator) meetDrift() {
 	}
 }
 
-// compareImage records why a container may run another image than its values have. Only if Helm owns the image does a revision have it.
+// compareImage records whether a container may run a different image than the values specify. A release revision has the running image only
+// if Helm owns that field.
 func (l *locator) compareImage(container string, inValues values.Entry) {
 	o, image := l.object, writers.Edit{Container: container, Field: "image"}
 	k := facts.ContainerIn(&o.template.Spec, container)
@@ -87,7 +88,7 @@ func (l *locator) inValues(e writers.Edit) bool {
 	return false
 }
 
-// warnOfDrift says what the object's tool does to edits that its source lacks.
+// warnOfDrift warns how the managing tool treats edits that are not in the object's source.
 func (x *routing) warnOfDrift(o *object, edits []writers.Edit) {
 	if len(edits) == 0 || !o.Manager.Known() {
 		return
@@ -107,7 +108,7 @@ func (x *routing) warnOfDrift(o *object, edits []writers.Edit) {
 	x.remedy.Warn(report.CautionOverwrite, fmt.Sprintf("kubectl has set %s. If the source has another value, %s.", o.describe(edits), outcome))
 }
 
-// upgradeByHand replaces the command that would fail on an edit, or lose it.
+// upgradeByHand is the manual step that replaces an upgrade command which would conflict with a kubectl edit, or revert it.
 func (c *chart) upgradeByHand() change.Steps {
 	upgrade := "Then upgrade the release as you usually do."
 	if applied, patched := c.object.helmMethods(); applied && !patched && c.conflicts {

@@ -16,7 +16,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// locator finds the keys for the parts of one edit.
+// locator finds the chart values keys for the parts of one edit.
 type locator struct {
 	*routing
 	chart  *chart
@@ -26,7 +26,7 @@ type locator struct {
 
 	set, undo values.Tree
 	manual    []string
-	// kept are the edits by kubectl that set replaces.
+	// kept are the kubectl edits that the values in set supersede.
 	kept []writers.Edit
 	// unfound is set if a part needs the release's values, which were not given.
 	unfound bool
@@ -53,7 +53,7 @@ func (l *locator) search(find func(values.Outline) values.Match) (_ values.Match
 	return find(l.chart.given), l.chart.hasGiven
 }
 
-// sure records the keys of a match, and explains one that is not certain. what names the thing that was searched.
+// sure records the keys of a match and reports whether it is certain. If not, it adds a manual step. what names the searched field.
 func (l *locator) sure(m values.Match, what string) bool {
 	for _, e := range m.Entries {
 		l.chart.keys = append(l.chart.keys, e.Path)
@@ -153,7 +153,7 @@ func lowersLimit(r resize) bool {
 	return false
 }
 
-// editWhole is the instruction for a value that a values file can only replace as a whole, and that was not kept as a whole.
+// editWhole is the instruction for a value that a values file must replace as a whole, but that the snapshot has only in part.
 func (l *locator) editWhole(key values.Path, edit string) string {
 	if !l.chart.byHelm() {
 		return fmt.Sprintf("In %s of %s, %s and keep the rest.", key.Whole(), l.chart.place(), edit)
@@ -161,7 +161,7 @@ func (l *locator) editWhole(key values.Path, edit string) string {
 	return fmt.Sprintf("Copy all of %s from %s to %s, and %s.", key.Whole(), l.chart.place(), l.chart.file, edit)
 }
 
-// counts writes YAML only if the chart has a key for each of them: a PodDisruptionBudget must not get both bounds.
+// counts writes replica counts or PodDisruptionBudget bounds, but only if the chart has a key for each: a budget must not get both bounds.
 func (l *locator) counts(all []count) {
 	i := slices.IndexFunc(all, func(c count) bool { return c.old != nil })
 	if i < 0 {
@@ -225,7 +225,7 @@ func (l *locator) annotations(changed map[string]any) {
 	}
 }
 
-// settings changes each setting where its present value is. It reports whether all are left to the chart, which computes them.
+// settings changes each setting at the key that has its current value. It reports whether all are left to the chart, which computes them.
 func (l *locator) settings(all []setting) (computed bool) {
 	edited := map[string]values.Entry{} // by key, because one text can hold several settings
 	var left []setting
@@ -292,7 +292,7 @@ func (l *locator) variableOf(s setting) string {
 	return values.Setting{Name: s.name, Value: s.new}.String() + " in " + s.variable
 }
 
-// place says where the user makes a setting of the remedy; "" if another step covers it.
+// place records where the user must change a setting. where is "" if another step covers it.
 func (l *locator) place(s setting, where string) {
 	if s.variable != "" {
 		return
@@ -309,7 +309,7 @@ type replacement struct {
 	texts []string
 }
 
-// changeSetting writes the value with the new setting, or else adds that to the replacements by hand.
+// changeSetting writes the value with the new setting or, if that is not possible, adds it to the manual replacements.
 func (l *locator) changeSetting(s setting, e values.Entry, edited map[string]values.Entry, byHand []replacement) []replacement {
 	l.place(s, "")
 	old, _ := e.Holds(s.name, s.old)

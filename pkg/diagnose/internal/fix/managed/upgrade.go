@@ -54,7 +54,7 @@ func (o *object) helmMethods() (applied, patched bool) {
 	return applied, patched
 }
 
-// applying returns the step that applies the values. The other tools do that themselves.
+// applying returns the steps that apply the values. There are none for tools that apply them automatically.
 func (x *routing) applying(c *chart) change.Steps {
 	switch {
 	case c.uncertain || len(c.keys) == 0:
@@ -115,7 +115,7 @@ func (x *routing) longNumbers(c *chart) []string {
 	return assignments
 }
 
-// methodFlag is what Helm 4's server-side apply needs for this upgrade. Helm 3 has neither flag.
+// methodFlag is the flag that Helm 4's server-side apply needs for this upgrade. Helm 3 has neither flag.
 func (c *chart) methodFlag() string {
 	switch applied, patched := c.object.helmMethods(); {
 	case !applied:

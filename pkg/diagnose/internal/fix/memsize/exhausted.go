@@ -27,7 +27,8 @@ type Advice struct {
 	Assumed bool
 }
 
-// Exhausted sizes what a log message says is full. It is false if the message is of another kind, or gives nothing to compute with.
+// Exhausted computes a new size for the memory area that a log message reports as full. It is false for other messages, or if there is no
+// size to start from.
 func Exhausted(p *profile.Profile, log profile.Log, reason program.Reason) (Advice, bool) {
 	m, _ := log.Find(reason)
 	limit := Bytes(p.Container.Resources.Limits)
@@ -55,7 +56,7 @@ func peakOf(p *profile.Profile) (memcg.Peak, bool) {
 	return memcg.Peak{}, false
 }
 
-// ceiling is the heap that was full.
+// ceiling is the maximum size of the heap that ran out.
 type ceiling struct {
 	profile.Heap
 	text    string
@@ -121,7 +122,7 @@ func ceilingOf(p *profile.Profile, log profile.Log, limit uint64) ceiling {
 	return h
 }
 
-// heapFull gives the heap what the limit has to spare. Only if that is too little does the limit rise too.
+// heapFull raises the heap to what fits in the limit. It raises the limit too only if that increase is too small.
 func heapFull(p *profile.Profile, log profile.Log, limit uint64) (Advice, bool) {
 	runtime, now := p.Runtime.Name, ceilingOf(p, log, limit)
 	followsNode := limit == 0 && now.Flag == nil
@@ -169,7 +170,7 @@ func heapFull(p *profile.Profile, log profile.Log, limit uint64) (Advice, bool) 
 	return a, true
 }
 
-// largerHeap sets the heap in the place that determines it now, or may.
+// largerHeap sets the heap in the place that determines it now, or most likely does.
 func largerHeap(p *profile.Profile, now ceiling, heap uint64, goal string, limit, raised uint64) []check.Remedy {
 	s, _ := p.Runtime.Setting(program.HeapMax)
 	_, misplaced := p.IgnoredHeap()
@@ -214,7 +215,7 @@ func Misplaced(p *profile.Profile) (string, report.Evidence, bool) {
 	return fmt.Sprintf("%s has no effect, because it follows %s", f, p.Runtime.Launcher.Main), f.Evidence, true
 }
 
-// FindHeap shows the variables that size a runtime's heap, as the container has them.
+// FindHeap is the remedy that prints the container's variables that size the heap.
 func FindHeap(p *profile.Profile) check.Remedy {
 	pod := p.Pod.Object
 	command := []string{"exec", pod.Name, "-c", p.Container.Name, "--", "printenv"}
@@ -258,7 +259,7 @@ func jvmPool(p *profile.Profile, role program.Role, what string, limit, logged u
 	return a, true
 }
 
-// scriptMemory doubles what PHP lets one script allocate, and raises the limit if that would not hold it.
+// scriptMemory doubles PHP's memory limit per script, and raises the container's limit if that would not fit.
 func scriptMemory(p *profile.Profile, limit, logged uint64) (Advice, bool) {
 	s, ok := p.Runtime.Setting(program.ScriptMemory)
 	if !ok || logged == 0 {

@@ -30,7 +30,7 @@ func Step(limit uint64) uint64 {
 	return max(min(8*limit, 512*Mi), min(4*limit, 2*Gi), 2*limit, 64*Mi)
 }
 
-// StepOn is [Step], but more than twice the limit only up to half of the pod's node.
+// StepOn is [Step], capped at half of the node's memory or twice the limit, whichever is larger.
 func StepOn(c *facts.Pod, limit uint64) uint64 {
 	step := Step(limit)
 	if node := Allocatable(c); node > 0 {
@@ -45,7 +45,7 @@ func Allocatable(c *facts.Pod) uint64 {
 	return uint64(max(bytes, 0))
 }
 
-// PresentLimit is the limit to size a setting for: the one that was filled, or the template's if someone has raised that since.
+// PresentLimit is the limit to size a setting for: the one that was reached, or the template's if that has been raised since.
 func PresentLimit(p *profile.Profile, filled uint64) uint64 {
 	if present := p.Present(); present != p && Bytes(present.Container.Resources.Limits) > Bytes(p.Container.Resources.Limits) {
 		return Bytes(present.Container.Resources.Limits)
@@ -56,23 +56,23 @@ func PresentLimit(p *profile.Profile, filled uint64) uint64 {
 // WithHeadroom is the limit for a known demand: a quarter more.
 func WithHeadroom(demand uint64) uint64 { return RoundUp(min(demand, largest) / 4 * 5) }
 
-// RoundUp gives a size that people write.
+// RoundUp rounds up to a multiple of [fix.WholeSteps].
 func RoundUp(bytes uint64) uint64 {
 	return (min(bytes, 1<<60) + fix.WholeSteps - 1) &^ (fix.WholeSteps - 1)
 }
 
-// RoundDown gives a size that people write, in steps that suit a small heap.
+// RoundDown rounds down to a multiple of 8Mi, which suits a small heap.
 func RoundDown(bytes uint64) uint64 { return bytes &^ (8*Mi - 1) }
 
 // Bytes is the memory in a resource list, 0 for none.
 func Bytes(list corev1.ResourceList) uint64 { return uint64(max(list.Memory().Value(), 0)) }
 
-// Quantity is a size as a manifest has it.
+// Quantity converts bytes to a quantity in binary units.
 func Quantity(bytes uint64) *resource.Quantity {
 	return resource.NewQuantity(int64(min(bytes, math.MaxInt64)), resource.BinarySI)
 }
 
-// Text is a measured size without decimals that mean nothing.
+// Text formats a measured size, in whole Mi between 10Mi and 10Gi.
 func Text(bytes uint64) string {
 	if bytes >= 10*Mi && bytes < 10*Gi {
 		return Quantity((bytes + Mi/2) &^ (Mi - 1)).String()

@@ -9,7 +9,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// onNetworkPod is a step on the network plugin's pod, or one that finds that pod.
+// onNetworkPod builds a step for the CNI plugin's pod or, if that pod is not known, a step that finds it.
 func onNetworkPod(step func(*corev1.Pod) check.Remedy) func(*facts.Node) check.Remedy {
 	return func(n *facts.Node) check.Remedy {
 		if n.Snap != nil {

@@ -31,8 +31,8 @@ func amount(p *profile.Profile, s program.Setting) float64 {
 	return max(float64(v.Bytes), v.Number)
 }
 
-// alreadyMade reports whether the template's setting goes as far as the edit. A difference of a tenth is not worth a restart.
-// With resizes, the edit comes with a new limit, so a limit that someone has changed does not make the setting right.
+// alreadyMade reports whether the template's setting already reaches the edit's value, within 10%, which is not worth a restart. With
+// resizes, the edit comes with a new limit, so a changed limit alone does not count.
 func (e Edit) alreadyMade(resizes bool) bool {
 	o := e.main()
 	target, parsed := program.Location{Name: o.Name, Text: o.Value}.Flag()

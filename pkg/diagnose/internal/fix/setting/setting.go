@@ -37,7 +37,7 @@ type Edit struct {
 	arguments []change.Argument
 	// where is the place, "" for the program's arguments or configuration file. variable is set if the place is one.
 	where, variable string
-	// withheld: the setting may not be in effect there, so it is no more than advice.
+	// withheld: the setting may have no effect in that place, so the edit is only advice.
 	withheld bool
 	// verb and how describe a change without a value, or one that the table spells out. condition follows that description.
 	verb, how, condition string
@@ -71,7 +71,7 @@ func Set(p *profile.Profile, options ...Option) Edit {
 	return In(p, "", options...)
 }
 
-// largerCompanions lowers the counts that were seen above a new one, because the program would not start with them.
+// largerCompanions lowers related counts that exceed the new value, because the program would not start with them.
 func largerCompanions(p *profile.Profile, o Option) []Option {
 	count, err := strconv.ParseFloat(o.Value, 64)
 	var out []Option
@@ -83,7 +83,7 @@ func largerCompanions(p *profile.Profile, o Option) []Option {
 	return out
 }
 
-// In is an edit that the user makes in a place.
+// In is a manual edit in the named place.
 func In(p *profile.Profile, where string, options ...Option) Edit {
 	return Edit{profile: p.Present(), options: options, where: where, verb: "lower"}
 }
@@ -104,7 +104,7 @@ func InPlaceOf(p *profile.Profile, f *profile.Flag, options ...Option) Edit {
 	return e
 }
 
-// located are the arguments to replace in the template. There are none unless each option has one.
+// located returns the arguments to replace in the template. It is nil unless every option has one.
 func (e Edit) located() []change.Argument {
 	var out []change.Argument
 	editable := fix.EditableArguments(e.profile.Pod, e.profile.Container.Name)
@@ -203,7 +203,7 @@ func Fit(s profile.Sizing, limit uint64) Edit {
 	return e
 }
 
-// OnlyIf turns the edit into advice unless the setting's chain was observed.
+// OnlyIf reduces the edit to advice unless observed is true: the setting's value, its source and its overrides were all read.
 func (e Edit) OnlyIf(observed bool) Edit {
 	if !observed {
 		e.env, e.arguments, e.withheld = nil, nil, true
@@ -211,7 +211,7 @@ func (e Edit) OnlyIf(observed bool) Edit {
 	return e
 }
 
-// Otherwise adds the variables of another edit, for where the arguments cannot be patched.
+// Otherwise adds the variables of another edit, as a fallback if the arguments cannot be patched.
 func (e Edit) Otherwise(other Edit) Edit {
 	e.env, e.note, e.cautions = other.env, other.note, other.cautions
 	return e
@@ -232,7 +232,7 @@ func (e Edit) Raising() Edit {
 // HasCommand reports whether a command can make the edit.
 func (e Edit) HasCommand() bool { return e.HasValue() && len(e.env)+len(e.arguments) > 0 }
 
-// HasValue is false if no value was computed, or if the table's row is unchecked.
+// HasValue is false if no value was computed, or if the setting is not verified in the table of programs.
 func (e Edit) HasValue() bool {
 	return !slices.ContainsFunc(e.options, func(o Option) bool { return o.Value == "" || !e.profile.Confirms(o.Setting) })
 }
