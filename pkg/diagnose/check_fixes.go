@@ -17,8 +17,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// settleFixes is the last step for the fixes of every report, after their checks: each remedy with
-// edits gets an outcome, an undo and the permissions that the user lacks, and one that failed loses its steps.
+// settleFixes is the last step for the fixes of every report, after their checks. Each remedy with edits gets an outcome, an undo and the
+// RBAC permissions that the user lacks. A remedy that failed its check loses its steps.
 func settleFixes(s *snapshot.Snapshot, findings []check.Finding) {
 	checkPodFixes(nil, findings) // reports of nodes and whatif have fixes for pods too
 	access := sync.OnceValue(func() facts.Access { return facts.ReadAccess(s) })

@@ -8,8 +8,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// WantedDryRuns names the requests by which the API server would check the leading fix of each report, each once. With their results
-// in the snapshot, the same questions give checked fixes, or name further requests.
+// WantedDryRuns returns the distinct dry runs that would check the leading fix of each report. Once their results are in the snapshot,
+// repeating the question gives checked fixes, or further dry runs.
 func WantedDryRuns(reports []report.Report) (wanted []dryrun.Request) {
 	for i := range reports {
 		for _, r := range fix.WantedDryRuns(&reports[i]) {

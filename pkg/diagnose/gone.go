@@ -58,7 +58,7 @@ func GoneNodeClaim(s *snapshot.Snapshot, name string, o Options) (report.Report,
 	return goneReport(n, report.NodeReport, termination.NodeRemoved(n, r, pods), r.Node), true
 }
 
-// EndedJobs takes the errors of a selection, and explains each Job in them that has no pods or is gone. It returns the other errors.
+// EndedJobs explains each Job that a selection's errors report as missing or without pods. It returns the remaining errors.
 func EndedJobs(s *snapshot.Snapshot, err error, o Options) ([]report.Report, error) {
 	if joined, ok := err.(interface{ Unwrap() []error }); ok {
 		var reports []report.Report
@@ -104,7 +104,7 @@ func goneReport(n *facts.Node, kind report.Kind, f check.Finding, node string) r
 	})
 }
 
-// removals are those that the history shows. They are nil unless the user asked for one.
+// removals returns the removals that the Prometheus history shows. It is nil unless the user requested a history.
 func (o Options) removals(n *facts.Node) *removals.History {
 	h := o.History
 	if h == nil {

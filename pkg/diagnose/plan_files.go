@@ -20,7 +20,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// This file has what plan -f adds to a simulation: the findings that the rules have after the change and not before.
+// This file adds to the simulation of plan -f the findings that appear only after the change.
 
 // PlanObject is an object of [PlanFiles] that is compared with the cluster's, but not simulated.
 type PlanObject = plan.Object
@@ -89,7 +89,7 @@ func newBlockers(change *plan.Change) (out []report.Finding) {
 	return out
 }
 
-// blockersIn finds the blockers that come from the pods of a node, and that last.
+// blockersIn finds the lasting scale-down blockers that a node's pods cause.
 func blockersIn(c *scaledown.Cluster) func(node string) []report.Finding {
 	ofKarpenter, ofAutoscaler := karpenterrules.Of(c), autoscaler.Cluster{Cluster: c}
 	return func(node string) []report.Finding {
@@ -160,7 +160,7 @@ func reasonsInKey(f report.Finding) []string {
 
 func isInfo(f report.Finding) bool { return f.Severity == report.Info }
 
-// added are the findings of after that have a cause which before has less often.
+// added returns the findings of after whose cause is new, or occurs more often than in before.
 func added(before, after []report.Finding, causes func(report.Finding) []string) (out []report.Finding) {
 	type cause struct {
 		code   report.Code
@@ -186,7 +186,7 @@ func added(before, after []report.Finding, causes func(report.Finding) []string)
 	return out
 }
 
-// restated is a finding about an object of the files. It has no remedies, whose commands would edit the cluster.
+// restated rewrites a finding to be about an object in the files. It drops the remedies, whose commands would edit the cluster.
 func restated(f report.Finding, about report.Subject, summary string) report.Finding {
 	out := report.NewFinding(f.Code, f.Confidence, about, summary, f.Because...)
 	out.Severity, out.Reason, out.Key = f.Severity, f.Reason, f.Key

@@ -28,7 +28,7 @@ import (
 // DefaultWait is how long explain --wait waits for a run to end.
 const DefaultWait = 10 * time.Minute
 
-// shownRun is the run of a container. Without a name, it is the longest of any.
+// shownRun is the recorded run of a container. If no container is selected, it is the longest run of any.
 func shownRun(c *facts.Pod, container string) (shown lastrun.Run, found bool) {
 	for _, k := range c.Containers() {
 		r, ok := lastrun.Of(c, k)
@@ -174,7 +174,7 @@ func growerText(g lastrun.Grower) string {
 	return part + " in " + name
 }
 
-// offerRun names the command that records the next run, if a rule lacks what that shows and the run is expected to end in time.
+// offerRun suggests the command that records the next run, if a rule needs that data and the run is expected to end in time.
 func offerRun(c *facts.Pod, d *check.Draft) {
 	const longest, backOff = 30 * time.Minute, 5 * time.Minute
 	at := slices.IndexFunc(c.Containers(), func(k facts.Container) bool { return k.Name == d.Subject.Container })

@@ -189,8 +189,8 @@ func hasNoReadyPod(o *facts.Workload) bool {
 	return known && ready == 0
 }
 
-// countedDaemonSets are those whose status is up to date. An older controller writes none while its pods are rejected, so the zeros of
-// a new DaemonSet are no count.
+// countedDaemonSets are the DaemonSets whose status is up to date. An older controller writes no status while its pods are rejected, so the
+// zeros of a new DaemonSet mean nothing.
 func countedDaemonSets(s *snapshot.Snapshot) map[types.NamespacedName]*appsv1.DaemonSet {
 	sets, _ := s.DaemonSets()
 	byName := map[types.NamespacedName]*appsv1.DaemonSet{}

@@ -46,7 +46,7 @@ func position(code report.Code) int {
 	return code.Position()
 }
 
-// relevanceRank puts past problems and passing states behind current ones, and background information last.
+// relevanceRank puts past problems and transient states behind current ones, and background information last.
 func relevanceRank(f Finding) int {
 	switch aside := f.Code.Has(report.Aside); {
 	case aside && f.Code.Group() == report.GroupEvidence:

@@ -17,10 +17,10 @@ const (
 	releaseName = "meta.helm.sh/release-name"
 )
 
-// sign is how a tool marks what it applies. One of keys and writers must match, and also if it is set.
+// sign is how a tool marks the objects that it applies. One of keys or writers must match, and the function also must agree if it is set.
 type sign struct {
 	tool string
-	// keys are labels or annotations, as KEY or KEY=VALUE. writers are field managers; a final * matches any rest.
+	// keys are labels or annotations, as KEY or KEY=VALUE. writers are field managers; a trailing * matches any suffix.
 	keys, writers []string
 	also          func(markers) bool
 
@@ -174,7 +174,7 @@ func (all markers) values(key string) (out []string) {
 	return out
 }
 
-// has takes each marker as KEY or KEY=VALUE.
+// has reports whether any of the markers, each KEY or KEY=VALUE, is present.
 func (all markers) has(markers ...string) bool {
 	return slices.ContainsFunc(markers, func(marker string) bool {
 		key, value, exact := strings.Cut(marker, "=")

@@ -48,7 +48,7 @@ func Merged(base, over corev1.ResourceList) corev1.ResourceList {
 	return out
 }
 
-// ResourcesIn are those of a container, nil if the spec has none of that name.
+// ResourcesIn returns a container's resources, nil if the spec has no such container.
 func ResourcesIn(spec *corev1.PodSpec, container string) *corev1.ResourceRequirements {
 	if k := ContainerIn(spec, container); k != nil {
 		return &k.Resources
@@ -95,7 +95,7 @@ func Covers(has, want corev1.ResourceList) bool {
 	return true
 }
 
-// IsStatic says that the API server has only a mirror of the pod, which the kubelet creates from a file.
+// IsStatic reports whether a pod is the mirror of a static pod, which the kubelet creates from a file.
 func IsStatic(pod *corev1.Pod) bool {
 	_, mirror := pod.Annotations[corev1.MirrorPodAnnotationKey]
 	return mirror
@@ -103,7 +103,7 @@ func IsStatic(pod *corev1.Pod) bool {
 
 func IsBare(pod *corev1.Pod) bool { return metav1.GetControllerOfNoCopy(pod) == nil && !IsStatic(pod) }
 
-// MaySwap is GetContainerSwapBehavior of the kubelet.
+// MaySwap reports whether the kubelet lets a container use swap (GetContainerSwapBehavior).
 func (c *Pod) MaySwap(k *corev1.Container) bool {
 	const systemCritical = 2_000_000_000
 	if c.ConfigErr != nil || c.Config.MemorySwapBehavior != "LimitedSwap" {

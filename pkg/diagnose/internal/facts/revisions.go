@@ -18,18 +18,18 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// Rollout is how far the latest template of a workload has reached its pods.
+// Rollout is the progress of a workload's latest template.
 type Rollout struct {
 	// Revision identifies that template, as [RevisionOfPod] does for a pod. It is "" while no pod can have it.
 	Revision string
 	// Updated of the Wanted pods have the template, and Ready of all pods are available.
 	Wanted, Updated, Ready int32
 	Done                   bool
-	// Held: the controller replaces no further pod by itself.
+	// Held: the controller will not replace more pods by itself.
 	Held bool
 	// Refused is why the API server rejects new pods, and Failed the reason with which the controller gave up.
 	Refused, Failed string
-	// Batch work has succeeded only once it is Complete.
+	// Batch is set for a Job, which has succeeded only once it is Complete.
 	Batch, Complete bool
 	// ProgressDeadline is how long the controller waits for progress before it reports Failed, 0 if it never does.
 	ProgressDeadline time.Duration
@@ -48,7 +48,7 @@ type JobRun struct {
 	Failed string `json:"failed,omitempty"`
 }
 
-// onlyRevision is that of a kind that keeps no revisions.
+// onlyRevision is the revision of a kind that keeps no revision history.
 const onlyRevision = "only"
 
 // RevisionOfPod identifies the template that a pod of a workload of this kind was created from. For a CronJob, see [Rollout.Runs].
@@ -107,7 +107,7 @@ func RolloutOfPod(pod *corev1.Pod) Rollout {
 	return r
 }
 
-// RolloutOfPods is that of a controller of which only the pods are known. It is done when each pod that has not ended is.
+// RolloutOfPods derives a rollout from the pods alone, if their controller is not known. It is done when every active pod is.
 func RolloutOfPods(pods []corev1.Pod) Rollout {
 	r := Rollout{Revision: onlyRevision, Done: true}
 	for i := range pods {
@@ -124,7 +124,8 @@ func resizable(list corev1.ResourceList) corev1.ResourceList {
 	return corev1.ResourceList{corev1.ResourceCPU: *list.Cpu(), corev1.ResourceMemory: *list.Memory()}
 }
 
-// Rollout is stricter than kubectl rollout status: pods that a partition or OnDelete leaves on an old template may still fail.
+// Rollout returns the workload's progress. It is stricter than kubectl rollout status, because pods that a partition or OnDelete leaves on
+// an old template may still fail.
 func (o *Workload) Rollout(s *snapshot.Snapshot) Rollout {
 	var r Rollout
 	var observed int64
@@ -229,7 +230,7 @@ func templateID(spec *corev1.PodSpec) string {
 	return "template-" + strconv.FormatUint(hash.Sum64(), 36)
 }
 
-// cronJobRollout is that of its newest unfinished Job with the present template. A failure or completion is in Runs.
+// cronJobRollout is the rollout of the newest unfinished Job with the current template. Failures and completions are in Runs.
 func (o *Workload) cronJobRollout(s *snapshot.Snapshot) Rollout {
 	latest := templateID(&o.Template.Spec)
 	r := Rollout{Revision: latest, Batch: true, Wanted: 1}

@@ -55,7 +55,7 @@ func rolloutWarning(o *facts.Workload, warned report.Cautions) string {
 	return fmt.Sprintf("This restarts the pods of the %s.", o.Kind)
 }
 
-// applierWarning names the field managers whose next server-side apply meets the command's edit.
+// applierWarning names the field managers whose next server-side apply can conflict with the command's edit, or revert it.
 func (v verdict) applierWarning() string {
 	o, want := facts.WorkloadOf(v.intent.pod), v.plan.applies
 	if o.Meta == nil || !v.plan.steps.Runnable() || (want.Empty() && len(v.intent.program.Arguments) == 0) {

@@ -14,8 +14,8 @@ import (
 // autopilotMemory is the most memory that a pod of Autopilot's general-purpose class can request.
 const autopilotMemory = 110 << 30
 
-// MostMemory is the most memory that a node can offer the next pod, and names that node or what launches it. It is 0 if there is
-// no known bound. Where nodes are launched to fit the requests, the pod's present node is not the bound.
+// MostMemory is the most memory that a node can offer the next pod, and names that node or its provisioner. It is 0 if there is no known
+// bound. If nodes are launched to fit the requests, the pod's present node is not the bound.
 func MostMemory(c *facts.Pod) (bytes int64, of string) {
 	switch {
 	case c.Node.Object == nil || c.OnFargate():

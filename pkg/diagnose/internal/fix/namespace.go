@@ -23,7 +23,7 @@ type policies struct {
 	unread *report.Check
 }
 
-// hardOf are the limits of a quota. It is nil for nil, and for a quota that was not read.
+// hardOf returns the hard limits of a quota. It is nil if p is nil or the quota was not read.
 func (p *policies) hardOf(quota string) corev1.ResourceList {
 	if p == nil {
 		return nil
@@ -55,9 +55,9 @@ var policiesOf = facts.OfPod(func(c *facts.Pod) policies {
 	return p
 })
 
-// listed reports whether a list has all that is in the pod's namespace. A live run lists only the namespaces of the pods that were
-// asked about, and records those that are empty. Older bundles have only the reviews of the user's permissions, which were made in the same
-// namespaces, and for a node also in "default".
+// listed reports whether a list is complete for the pod's namespace. A live run lists only the namespaces of the selected pods, and records
+// those that are empty. Older bundles show this only by their RBAC reviews, which were made in the same namespaces, and for a node also in
+// "default".
 func listed(c *facts.Pod, resource string, items int) bool {
 	err := c.Snap.Partial("cluster/" + resource + ".json")
 	if gap := (*snapshot.GapError)(nil); !errors.As(err, &gap) || gap.Reason != snapshot.ReasonRefused {

@@ -49,7 +49,7 @@ func (in intent) recreateBare(why string) plan {
 	return p
 }
 
-// CopyOn is the command that creates an ended pod again, under another name and bound to a node.
+// CopyOn is the command that recreates a terminated pod under another name, bound to a node.
 func CopyOn(pod *corev1.Pod, node string) (steps change.Steps, cautions report.Cautions) {
 	pod = pod.DeepCopy()
 	pod.Spec.NodeName = "" // so that the patch names the node even if it is the same

@@ -14,10 +14,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
-// maxSearchRequests bounds the dry runs after a denial. The last is kept for the request that the search does not repeat.
+// maxSearchRequests bounds the dry runs after a denial. The last one is reserved for [search.confirm].
 const maxSearchRequests = 8
 
-// onServer passes a fix that the local checks accept through the API server's dry runs. If it is denied, asked is rejected, and
+// onServer checks a fix that passed the local checks with the API server's dry runs. If it is denied, asked is the rejected verdict, and
 // instead is the nearest fix that passes, or nil.
 func onServer(v verdict) (asked verdict, instead *verdict) {
 	if v.rejected != nil {
@@ -113,7 +113,7 @@ func (s *search) try(v verdict) (_ verdict, passes bool) {
 	return v, v.rejected == nil && answer.outcome != outcomeDeniedAtAnySize
 }
 
-// confirm makes the other request too.
+// confirm checks a size with all dry runs, not only the one that was denied.
 func (s *search) confirm(v verdict) *verdict {
 	v = withAdmission(v, v.ask())
 	if s.wanted = v.server.wanted; len(s.wanted) > 0 || v.rejected != nil {
@@ -148,7 +148,7 @@ func (in intent) keepingEqual(name corev1.ResourceName) (intent, bool) {
 
 var quantityInText = lazyregexp.New(`\b[0-9]{1,13}(?:\.[0-9]{1,3})?(?:[KMGT]i?|m)?\b`)
 
-// namedSizes has the largest size in range that a message names, which is most often the maximum, and the next one, which confirms that.
+// namedSizes returns the largest size in range that a denial names, which is usually the maximum, and the next size, to confirm that.
 func namedSizes(message string, sizes sizes) []int64 {
 	var named int64
 	for _, word := range quantityInText().FindAllString(message, -1) {
@@ -160,7 +160,7 @@ func namedSizes(message string, sizes sizes) []int64 {
 	return []int64{named, named + 1}
 }
 
-// grains are the units that people write a maximum in, as numbers of steps, the largest first.
+// grains are the round units in which a maximum is usually written, as numbers of steps, the largest first.
 func (s sizes) grains() []int64 {
 	grains, first := []int64{1}, int64(2)
 	if s.name == corev1.ResourceCPU && !s.exclusive {

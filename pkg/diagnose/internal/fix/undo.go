@@ -20,16 +20,16 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// Undoer gives the undo of fixes that are applied one after the other, starting from a snapshot.
+// Undoer computes the undo of fixes that are applied one after the other, starting from a snapshot.
 type Undoer struct {
 	store  stored
 	ledger *change.Ledger
 }
 
-// NewUndoer takes a nil snapshot for one without objects.
+// NewUndoer returns an Undoer. A nil snapshot counts as empty.
 func NewUndoer(s *snapshot.Snapshot) Undoer { return Undoer{stored{s}, change.NewLedger(stored{s})} }
 
-// Undo is nil for a fix that changes nothing. The cautions are returned with a warning of what cannot be taken back.
+// Undo returns how to revert a fix, nil if it changes nothing. It adds a caution for whatever cannot be reverted.
 func (u Undoer) Undo(steps change.Steps, cautions report.Cautions, settings ...report.Setting) (*report.Undo, report.Cautions) {
 	undo := u.ledger.Undo(steps)
 	out := &report.Undo{Irreversible: strings.Join(slices.Concat(undo.Lost, undo.Unknown), " "), Manual: manualUndo(steps, settings)}
@@ -94,7 +94,7 @@ func (st stored) withoutReplacedPods(fix, undo change.Steps) change.Steps {
 	})
 }
 
-// restores reports whether an undo restores a workload. None does if the fix leaves its template as it is.
+// restores reports whether an undo restores a workload. It does not if the fix left the template unchanged.
 func restores(undo change.Steps, o change.Object) bool {
 	return slices.ContainsFunc(undo, func(step change.Step) bool {
 		editsObject := len(step.Edits) > 0 && step.Edits[0].Object == o

@@ -9,7 +9,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/policy"
 )
 
-// inOrder moves the steps that would stop a rollback behind it: a lower quota, a pause and a partition. condition says so.
+// inOrder moves the steps that would block a rollback to the end: a lower quota, a pause and a partition. condition explains that order.
 func (st stored) inOrder(fix, undo change.Steps) (ordered change.Steps, condition string) {
 	var first, last change.Steps
 	var rolledBack []change.Object

@@ -16,13 +16,13 @@ import (
 
 // Thresholds of throttling, for every source. They are conventions of this project, not of the kernel.
 const (
-	// ThrottledShare of the periods is where throttling begins to be worth a finding.
+	// ThrottledShare is the share of throttled CFS periods from which a finding is reported.
 	ThrottledShare = 0.01
 	// FrequentShare of the periods is significant however short the stalls are.
 	FrequentShare = 0.05
 	// ReachesQuota is the usage of the quota from which demand is steady, not bursty.
 	ReachesQuota = 0.95
-	// BeyondQuota times the limit is a usage that no quota allows, however the readings fall.
+	// BeyondQuota is the multiple of the limit that usage cannot reach under a quota, even with imprecise readings.
 	BeyondQuota = 1.5
 	// BeyondStartup is more throttling than the start of a container explains.
 	BeyondStartup = 10 * time.Minute
@@ -66,7 +66,8 @@ type Measurement struct {
 	Level *Level
 }
 
-// FromCounters measures by how much counters grew in wall. wall is 0 for totals. The result has no counters if they contradict each other.
+// FromCounters builds a measurement from the growth of counters during wall, which is 0 for totals. The result has no counters if they
+// contradict each other.
 func FromCounters(w Window, grown cgroup.CPUCounters, wall time.Duration, limit cgroup.CPUMax, evidence ...report.Evidence) Measurement {
 	m := Measurement{Max: limit, Window: w, Ceiling: report.Likely, Evidence: func() []report.Evidence { return slices.Clone(evidence) }}
 	if wall > 0 {
@@ -199,7 +200,7 @@ func (m Measurement) Arithmetic() string {
 	return text
 }
 
-// For makes a container the subject. Totals count only the periods in which it ran, so they get its uptime as wall time.
+// For sets the measured container. Totals count only the periods in which it ran, so its uptime becomes their wall time.
 func (m Measurement) For(c *facts.Pod, k Container) Measurement {
 	m.Container = k
 	hasUptime := k.Running() && !k.Status.State.Running.StartedAt.IsZero()

@@ -7,7 +7,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 )
 
-// Recurrence is what the recent past shows of throttling that a container's totals have and its sample lacks.
+// Recurrence says whether throttling that appears in a container's totals, but not in its sample, is still going on.
 type Recurrence int
 
 // A sample of a few seconds can fall between two bursts, however many periods it has. PSI's averages cover the last minutes.
@@ -74,8 +74,8 @@ func (l *Level) throttledTime() time.Duration {
 	return time.Duration(min(float64(l.Lifetime.Throttled)*float64(l.Max.Period), math.MaxInt64/2000)) * time.Microsecond
 }
 
-// waitsAsUsual reports that an average is near the lifetime's share of waiting. PSI forgets a wait within minutes, so after a
-// throttled start alone it is less than half of that.
+// waitsAsUsual reports whether a PSI average is near the lifetime share of waiting. The averages decay within minutes, so if only startup
+// was throttled they are less than half of that share.
 func (l *Level) waitsAsUsual(some *cgroup.PressureLine, usual float64) bool {
 	const leastPeriods, leastShare = 30, 0.6
 	age := l.uptime()
@@ -86,8 +86,8 @@ func (l *Level) waitsAsUsual(some *cgroup.PressureLine, usual float64) bool {
 	return mostlyUnthrottled && (near(some.Avg60, time.Minute) || near(some.Avg300, 5*time.Minute))
 }
 
-// WaitAfterStart is the largest share of time in which a thread waited for a CPU, by PSI's averages over 1 and 5 minutes, and that
-// average's window. An average counts only if it is more than the container's start can have left in it.
+// WaitAfterStart is the larger of PSI's 1- and 5-minute averages of CPU waiting, with its window. An average counts only if waiting during
+// the container's startup cannot explain it.
 func (l *Level) WaitAfterStart() (share float64, window time.Duration) {
 	p, err := l.Group.Pressure("cpu")
 	age := l.uptime().Seconds()

@@ -45,7 +45,8 @@ func measure(c *facts.Pod, k facts.Container) (Measurement, bool) {
 	return Measurement{}, false
 }
 
-// Meters are the levels that count a container's own limit. In a pod of one container the pod's cgroup repeats it, with unaligned periods.
+// Meters are the cgroups whose counters reflect a container's own limit. In a pod with one container, the pod's cgroup has the same quota,
+// with unaligned periods.
 func Meters(c *facts.Pod, k Container) []*Level {
 	if OneConstraint(c, k.Own(), k.Levels[1]) && !c.OwnsCPUs(c.UID, k.Name) {
 		return k.Levels[:2]
@@ -53,7 +54,7 @@ func Meters(c *facts.Pod, k Container) []*Level {
 	return k.Levels[:1]
 }
 
-// fromCgroups takes the meter that shows the most throttling.
+// fromCgroups measures the one of [Meters] that shows the most throttling.
 func fromCgroups(c *facts.Pod, k Container) Measurement {
 	worst := k.Own().Measure()
 	for _, l := range Meters(c, k) {
@@ -90,7 +91,7 @@ func fromEarlierRuns(c *facts.Pod, k facts.Container) (Measurement, bool) {
 	return m, m.Periods >= cgroup.SurePeriods
 }
 
-// fromRunOrEarlierRuns prefers the earlier runs to one that began after the last sample, and has not counted a period yet.
+// fromRunOrEarlierRuns measures the current run, or the earlier runs if it began after the last sample and has no CFS period yet.
 func fromRunOrEarlierRuns(c *facts.Pod, k Container) Measurement {
 	own := fromCgroups(c, k)
 	if own.Periods > 0 || !k.Running() {

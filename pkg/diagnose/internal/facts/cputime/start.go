@@ -10,7 +10,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// busyShare of its time is how long a container must run or wait for a CPU to count as CPU-bound.
+// busyShare is the share of time that a container must run or wait for a CPU to count as CPU-bound.
 const busyShare = 0.5
 
 // Busy is a container that was CPU-bound.
@@ -84,7 +84,7 @@ func secondsRun(c *facts.Pod, k facts.Container) (float64, bool) {
 	return ran, ran >= 1
 }
 
-// podShare is a counter of the pod's cgroup without those of the other running containers.
+// podShare is a counter of the pod's cgroup minus that of the other running containers.
 func podShare(c *facts.Pod, k facts.Container, counter func(cgroup.Group) (uint64, bool)) (uint64, bool) {
 	total, ok := counter(c.Groups.Pod)
 	for _, other := range Containers(c) {
@@ -95,7 +95,7 @@ func podShare(c *facts.Pod, k facts.Container, counter func(cgroup.Group) (uint6
 	return total, ok
 }
 
-// busyUsec is at least how long a group ran or waited in its life.
+// busyUsec is a lower bound of the time that a cgroup has run or waited for a CPU since it was created.
 func busyUsec(g cgroup.Group) (uint64, bool) {
 	stat, err := g.CPUStat()
 	used, ok := stat.UsageUsec()

@@ -239,7 +239,7 @@ func cpuIDs(set cpuset.Set) string {
 	return fmt.Sprintf("%s (ID %s)", check.Plural(set.Size(), "CPU"), set)
 }
 
-// CPURows draw the machine in the few lines that are left beside a problem and its fix.
+// CPURows draws the CPU map in the few lines that an answer has left beside a problem and its fix.
 func (n *Node) CPURows() []report.Figure {
 	m := n.CPUMap()
 	if m.topology == nil || (m.rest != freeUse && len(m.holders) == 0) {

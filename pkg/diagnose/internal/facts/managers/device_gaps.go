@@ -14,7 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// NoteDeviceGaps names why the positions of a resource's devices are unknown.
+// NoteDeviceGaps records why the NUMA nodes of these resources' devices are unknown.
 func (n *Node) NoteDeviceGaps(resources []string) {
 	costs, file := "the NUMA nodes of "+check.Join(resources), n.FilePath(deviceplugin.CheckpointPath)
 	switch err := n.plugins().err; {
@@ -29,7 +29,7 @@ func (n *Node) NoteDeviceGaps(resources []string) {
 	}
 }
 
-// NotePositionGaps names the devices whose alignment cannot be checked.
+// NotePositionGaps records a gap for the devices whose NUMA alignment cannot be checked.
 func (n *Node) NotePositionGaps(devices []Device) {
 	if topo, err := n.Topology(); err != nil || topo.NumNUMANodes < 2 {
 		return
@@ -51,7 +51,7 @@ func (n *Node) NotePositionGaps(devices []Device) {
 	}
 }
 
-// Unread names what a pod requests and the snapshot does not show, and notes the gaps.
+// Unread names the devices, claims and NUMA alignment of a pod that the snapshot does not show, and records the gaps.
 func Unread(c *facts.Pod) []string {
 	n := Of(c.Node)
 	var out []string

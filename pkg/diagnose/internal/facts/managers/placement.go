@@ -139,7 +139,7 @@ func placementContainers(c *facts.Pod) []report.PlacementContainer {
 	return out
 }
 
-// attribute adds what set a container's cpuset beside the kubelet, and its memory nodes.
+// attribute adds the allocator other than the kubelet that set a container's cpuset, and the container's memory nodes.
 func attribute(c *facts.Pod, k facts.Container, p *report.PlacementContainer) {
 	if o, by, confined := Confined(c, k); confined {
 		_, p.Exclusive = pinnedByOther(c, k)

@@ -60,7 +60,7 @@ func (t Eviction) Headline() string {
 	return "the kubelet's eviction message was not recognized"
 }
 
-// PlainResource is a resource of the eviction manager as people call it.
+// PlainResource is the everyday name of an eviction resource.
 func PlainResource(name string) string {
 	return cmp.Or(map[string]string{"ephemeral-storage": "disk space", "pids": "PIDs"}[name], name)
 }
@@ -73,7 +73,7 @@ func (t Eviction) Amount(text string) string {
 	return sizeText(text)
 }
 
-// sizeText is a quantity of the kubelet's message as a size that can be read.
+// sizeText formats a quantity from the kubelet's message in binary units.
 func sizeText(text string) string {
 	q, err := resource.ParseQuantity(text)
 	if err != nil || q.Value() < 1024 {
@@ -146,7 +146,7 @@ func LastEnd(c *facts.Pod) (at time.Time) {
 	return at
 }
 
-// nameSubject finds the volume or the container that has the limit which was met, where the kubelet does not name it.
+// nameSubject finds the volume or container whose limit was exceeded, if the kubelet does not name it.
 func nameSubject(c *facts.Pod, t *Eviction) {
 	same := func(q *resource.Quantity) bool {
 		limit, err := resource.ParseQuantity(t.Limit)

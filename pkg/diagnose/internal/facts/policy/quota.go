@@ -12,7 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
-// Replacement is the moment of a rollout at which it uses most quota.
+// Replacement describes a rollout at its peak quota usage.
 type Replacement struct {
 	// Old and New have Status.QOSClass set.
 	Old, New *corev1.Pod
@@ -76,7 +76,7 @@ func Quotas(r Replacement, quotas []corev1.ResourceQuota) *Violation {
 	return nil
 }
 
-// Charged returns the quotas as they are once another workload's pods were replaced.
+// Charged returns the quotas with their usage after another workload's pods were replaced.
 func Charged(quotas []corev1.ResourceQuota, r Replacement) []corev1.ResourceQuota {
 	before, after := usage(r.Old), usage(r.New)
 	quotas = slices.Clone(quotas)
@@ -141,10 +141,10 @@ func (e Exceeded) Fits(r Replacement, raised corev1.ResourceList) bool {
 	return len(requested) > 0
 }
 
-// figure has no exponent, which can take the parser of quantities forever.
+// figure matches KEY=QUANTITY. It excludes exponents, which can make quantity parsing extremely slow.
 var figure = lazyregexp.New(`^([^=\s]{1,320})=([0-9]{1,19}(?:\.[0-9]{1,9})?(?:[numk]|[KMGTPE]i?)?)$`)
 
-// parseFigures is nil unless it understands all of them.
+// parseFigures returns nil if any figure is malformed.
 func parseFigures(text string) corev1.ResourceList {
 	list := corev1.ResourceList{}
 	for part := range strings.SplitSeq(text, ",") {

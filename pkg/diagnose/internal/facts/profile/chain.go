@@ -10,10 +10,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// This file decides whether a command may change a setting. That needs its whole chain: the present value, where it comes from,
-// and what overrides it.
+// This file decides whether a command may change a setting. That requires knowing its current value, its source and its overrides.
 
-// variable returns the entry that counts for a name, which is the last.
+// variable returns the last entry with a name, which is the one in effect.
 func variable(env []corev1.EnvVar, name string) (corev1.EnvVar, bool) {
 	for _, e := range slices.Backward(env) {
 		if e.Name == name {
@@ -77,7 +76,7 @@ func (p *Profile) CommandLineKnown() bool {
 	return command.Direct && p.Runtime.Launcher != nil && slices.Contains(p.Runtime.Programs, command.Programs[0])
 }
 
-// Observed reports whether a flag of the JVM or Node.js is known to be in effect, or with nil, that none is.
+// Observed reports whether a flag of the JVM or Node.js is known to be in effect. For nil, it reports whether it is known that none is.
 func (p *Profile) Observed(f *Flag) bool {
 	// A size in any place overrides a percentage.
 	beats := func(place rank) bool { return f != nil && f.Bytes > 0 && f.rank > place }
@@ -134,7 +133,7 @@ func (p *Profile) CanSet(s program.Setting) bool {
 	return reads && !p.inSpec(s.Name) && !p.unreadEnvFrom()
 }
 
-// Overwrites is the risk of setting a variable that the pod spec does not define.
+// Overwrites warns that setting a variable may replace a value from outside the pod spec.
 func (p *Profile) Overwrites(name string) report.Cautions {
 	source := "the image"
 	if p.unreadEnvFrom() {

@@ -17,7 +17,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// configMaps has the data of those that were read. A bundle keeps only their settings.
+// configMaps has the data of the ConfigMaps that were read. A bundle keeps only their program settings.
 var configMaps = facts.OfNode(func(n *facts.Node) map[types.NamespacedName]map[string]string {
 	if n.Snap == nil {
 		return nil
@@ -81,8 +81,8 @@ func (p *Profile) unreadEnvFrom() bool {
 	})
 }
 
-// fileFlags are the program's settings in the mounted ConfigMaps. In a file, the last line counts. Which of several files or inputs
-// counts is not known, so the largest value has precedence.
+// fileFlags are the program's settings in the mounted ConfigMaps. Within a file, the last line wins. The order of several files or inputs
+// is not known, so the largest value has precedence.
 func (p *Profile) fileFlags() []Flag {
 	row, _ := p.Row()
 	var out []Flag

@@ -49,7 +49,7 @@ type Flag struct {
 	rank rank
 }
 
-// Text is the flag as a reader would find it in its place.
+// Text is the flag as it is written in its source.
 func (f Flag) Text() string {
 	switch {
 	case f.Written != "" && f.Variable == "":
@@ -128,7 +128,7 @@ func (p *Profile) Resident() (largest uint64) {
 	return largest
 }
 
-// IgnoredHeap returns a heap flag that has no effect where it stands.
+// IgnoredHeap returns a heap flag that has no effect, because it follows the jar, main class or script.
 func (p *Profile) IgnoredHeap() (Flag, bool) {
 	for _, f := range slices.Backward(p.Ignored) {
 		if f.Runtime == p.Runtime.Name && (f.Role == program.HeapMax || f.Role == program.HeapPercent) {
@@ -138,7 +138,7 @@ func (p *Profile) IgnoredHeap() (Flag, bool) {
 	return Flag{}, false
 }
 
-// ConfiguredHeap is the ceiling by the flags that were seen, or else the default, whatever the program holds.
+// ConfiguredHeap is the heap ceiling from the flags that were seen, or else the default. Unlike [Profile.Heap], it ignores actual usage.
 func (p *Profile) ConfiguredHeap(limit uint64) (Heap, bool) {
 	percent, relative := p.Flag(program.HeapPercent)
 	percentWins := relative == Set && p.Runtime.Name == program.NodeJS

@@ -52,7 +52,7 @@ func (f Flag) samePlace(other Flag) bool {
 
 func (f Flag) equals(other Flag) bool { return f.samePlace(other) && f.Value == other.Value }
 
-// Edits name what the template has, and the pod of [Profile.Before] does not.
+// Edits names the settings and limits in which the template differs from the pod's own profile, [Profile.Before].
 func (p *Profile) Edits() (out []string) {
 	if p.Before == nil {
 		return nil
@@ -75,7 +75,7 @@ func (p *Profile) Edits() (out []string) {
 	return out
 }
 
-// Successor is the flag that has taken the place of one of [Profile.Before], or nil.
+// Successor returns the template's flag with the same role as f, a flag of [Profile.Before]. It is nil if there is none.
 func (p *Profile) Successor(f *Flag) *Flag {
 	if p.Before == nil || f == nil {
 		return f

@@ -38,11 +38,10 @@ func (c *claim) poolName() string {
 	return c.pool.Name
 }
 
-// PoolPrefix is what the names of a NodePool's NodeClaims begin with, and ClaimPrefix is that part of a NodeClaim's name. Nothing else
-// identifies the pool of a NodeClaim that is gone.
+// PoolPrefix is the name prefix of a NodePool's NodeClaims. Nothing else identifies the pool of a deleted NodeClaim.
 func PoolPrefix(pool string) string { return (pool + "-")[:min(len(pool)+1, 58)] }
 
-// ClaimPrefix is described at [PoolPrefix].
+// ClaimPrefix is a NodeClaim's name without its random suffix, for comparison with [PoolPrefix].
 func ClaimPrefix(claim string) string { return claim[:max(0, len(claim)-5)] }
 
 // Expired reports whether a NodeClaim had most likely reached its expireAfter. launched is zero if it is not known.
@@ -122,7 +121,7 @@ func join(c *claim, n *node) {
 	}
 }
 
-// joinByTime joins a node and a NodeClaim if each fits only the other. Karpenter writes its events for both at once.
+// joinByTime pairs a node and a NodeClaim if each matches only the other. Karpenter writes its events for both at once.
 func (l *Log) joinByTime() {
 	suitors := map[*claim][]*node{}
 	candidates := map[*node]int{}
@@ -138,7 +137,7 @@ func (l *Log) joinByTime() {
 	}
 }
 
-// claimsOf are those that can be the node's.
+// claimsOf returns the NodeClaims that may belong to the node, by the time and reason of their removal.
 func (l *Log) claimsOf(n *node) (out []*claim) {
 	if n.claim != nil {
 		return []*claim{n.claim}

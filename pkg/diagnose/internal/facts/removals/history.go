@@ -105,7 +105,7 @@ func (h *History) controllerOf(s prometheus.Stay) workload.Subject {
 	return controller
 }
 
-// judge takes the pod's status first, then a rollout of its workload, then its node.
+// judge finds the cause of a removal: from the pod's status, else a rollout of its workload, else its node.
 func (h *History) judge(s prometheus.Stay, peers []prometheus.Stay) verdict {
 	if v, ok := statusReasons[strings.ToLower(s.Reason)]; ok {
 		v.confidence = report.Likely
@@ -133,7 +133,7 @@ func (h *History) judge(s prometheus.Stay, peers []prometheus.Stay) verdict {
 	return verdict{cause: trace.Unknown, confidence: report.Likely}
 }
 
-// nodeAt is what was being done to a node when a series ended: its strongest taint, or else that it vanished.
+// nodeAt is what was happening to a node when a series ended: its strongest taint, or else its deletion.
 func (h *History) nodeAt(name string, end time.Time) (verdict, bool) {
 	if h.nodes == nil || name == "" {
 		return verdict{}, false

@@ -15,7 +15,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// life is one pod of a name. A StatefulSet gives the same name to each replacement.
+// life is one of the pods that had a name. A StatefulSet gives the same name to each replacement.
 type life struct {
 	uid    types.UID
 	object *corev1.Pod // nil if it is gone
@@ -24,7 +24,7 @@ type life struct {
 	born, stopped time.Time
 }
 
-// livesOf divides the signs of a name among its pods. Those without a UID go to the pod that stopped then, or else ran then.
+// livesOf divides the signs of a name among its pods. A sign without a UID goes to the pod that stopped, or else ran, at that time.
 func (l *Log) livesOf(name workload.Subject, all signs) []*life {
 	var lives []*life
 	byUID := map[types.UID]*life{}
@@ -105,7 +105,7 @@ func (l *Log) recordsOf(name workload.Subject, all signs) (out []Record) {
 	return out
 }
 
-// controllerOf joins a pod to its controller: by its object, by the controller's event that names it, or by its name.
+// controllerOf finds a pod's controller: from the Pod object, from the controller's event that names it, or from its name.
 func (l *Log) controllerOf(name workload.Subject, all signs) workload.Subject {
 	if pod := l.present[name]; pod != nil {
 		if by := metav1.GetControllerOfNoCopy(pod); by != nil && by.Kind != "Node" {
@@ -120,7 +120,7 @@ func (l *Log) controllerOf(name workload.Subject, all signs) workload.Subject {
 	return controller
 }
 
-// nodeOf joins a pod to its node. A dead kubelet writes no event, but the node controller marks a node and its pods together.
+// nodeOf finds a pod's node. A dead kubelet writes no event, but the node controller marks a node and its pods NotReady together.
 func (l *Log) nodeOf(p *life) string {
 	if p.object != nil && p.object.Spec.NodeName != "" {
 		return p.object.Spec.NodeName
@@ -155,7 +155,7 @@ func (l *Log) addNode(r *Record) {
 
 // judge sets who removed a pod, and reports whether anything shows that it was removed.
 func (l *Log) judge(r *Record, p *life) bool {
-	// What follows the end of a pod is not its cause: a pod that a shutdown has ended is deleted for a taint minutes later.
+	// An event after a pod terminated is not its cause: a pod that a shutdown terminated is deleted for a taint minutes later.
 	until := forever
 	if !p.stopped.IsZero() {
 		until = p.stopped.Add(skew)
@@ -192,7 +192,7 @@ func (l *Log) judge(r *Record, p *life) bool {
 	return true
 }
 
-// deletion is the controller's, unless it only cleared away a pod that had ended.
+// deletion returns the controller's deletion of the pod. It is false if that only cleaned up a terminated pod.
 func (p *life) deletion(until time.Time) (Sign, bool) {
 	deleted, ok := p.signs.first(trace.Deletes, always, until)
 	if !ok {
@@ -217,7 +217,7 @@ func (p *life) ownTrace(until time.Time, deleted Sign, byOwner bool) (Sign, bool
 	return s, !failed && !outlived && !overtaken
 }
 
-// byOwnTrace takes the actor from the pod's event, and from its node what that event leaves open.
+// byOwnTrace takes the actor from the pod's event, and fills in missing details from its node.
 func (l *Log) byOwnTrace(r *Record, own Sign) {
 	v, n := verdictOf(own, report.Proven), l.nodes[r.Node]
 	e, during := n.episodeAt(own.At)
@@ -254,7 +254,7 @@ func (l *Log) preemptor(s Sign) string {
 	return ""
 }
 
-// withTaint adds which taint it was: that of a node that was not ready, or the NoExecute taints that the node had then and still has.
+// withTaint adds the taint that evicted a pod: NotReady, or the NoExecute taints that the node had then and still has.
 func (l *Log) withTaint(v verdict, name string, at time.Time) verdict {
 	if failed, ok := l.nodes[name].failedAt(at); ok && failed.Detail == "" {
 		v.detail = NotReady

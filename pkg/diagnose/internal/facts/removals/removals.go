@@ -1,5 +1,5 @@
-// Package removals joins the traces of package trace into records of who removed a pod or a node, and why. A pod's own trace counts
-// first, then its owner's, then its node's. Closeness in time alone proves nothing.
+// Package removals combines the traces of package trace into records of who removed a pod or a node, and why. A pod's own trace has
+// priority, then its owner's, then its node's. Closeness in time alone proves nothing.
 package removals
 
 import (
@@ -23,7 +23,7 @@ const (
 	EventTTL = time.Hour
 	// together is how far apart the events of two components about one action can be.
 	together = 5 * time.Second
-	// skew is what a clock or a status update of the kubelet can lag.
+	// skew is how far a clock or a kubelet status update can lag.
 	skew = 20 * time.Second
 	// drainTime is how long an eviction is retried, and a drain usually takes.
 	drainTime = 10 * time.Minute

@@ -11,8 +11,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// demand is what a throttled container, or pod, would use without its quota. Usage cannot show that, because the quota caps it.
-// The threads that were runnable do: each can use one CPU at most.
+// demand estimates how much CPU a throttled container, or pod, would use without its quota. Usage cannot show that, because the quota caps
+// it. The number of runnable threads does: each can use at most one CPU.
 type demand struct {
 	cputime.Measurement
 	cpus    int // that it may run on, 0 if unknown
@@ -55,7 +55,7 @@ func (d demand) used() float64 {
 	return d.UsedOfQuota * d.Limit()
 }
 
-// atOnce is how many CPUs its threads wanted at the same time, with the arithmetic. It is 0 where nothing shows that.
+// atOnce is how many CPUs the threads needed at the same time, with the arithmetic. It is 0 if unknown.
 func (d demand) atOnce() (int, string) {
 	const clockSkew = 0.1
 	t, wanted, how := d.Throttle, 0.0, ""
@@ -93,7 +93,7 @@ func (d demand) atOnce() (int, string) {
 // ordinaryStep is a limit, in CPUs, that is modest on any node.
 const ordinaryStep = 4
 
-// step is the limit to set, in whole CPUs. enough is false if the threads may want more still.
+// step is the limit to set, in whole CPUs. enough is false if the threads may need even more.
 func (d demand) step() (cpus int, enough bool) {
 	above := int(min(d.Limit(), 1<<16)) + 1
 	n, _ := d.atOnce()
@@ -113,9 +113,9 @@ func (d demand) step() (cpus int, enough bool) {
 	return max(n, above), true
 }
 
-// fewerThreads finds a pool whose size is the cause, and the size that fits: the work fits the limit, but far more threads than that
-// run at once. Below one CPU a single thread exhausts the quota too, so the limit has to rise with it; that pays only for a pool that
-// is known and too large for an ordinary raise. A pool that spins is the cause at any usage.
+// fewerThreads finds an oversized thread pool, and the size that fits: average usage fits the limit, but far more threads run at once.
+// Below one CPU even a single thread exhausts the quota, so the limit must rise too; that is worthwhile only for a known pool that is too
+// large for an ordinary raise. A pool that busy-waits is the cause at any usage.
 func (d demand) fewerThreads() (pool threadPool, fits int, ok bool) {
 	fits = max(int(min(d.Limit(), 1<<16)), 1)
 	n, _ := d.atOnce()
@@ -144,7 +144,7 @@ const (
 	tooManyThreads = "TooManyThreads"
 )
 
-// cause is why a quota is spent, apart from the fact that it is.
+// cause is why a quota is exhausted.
 type cause struct {
 	key, text  string
 	confidence report.Confidence

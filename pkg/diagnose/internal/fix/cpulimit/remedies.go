@@ -96,7 +96,7 @@ func (d demand) raiseRemedy(c *facts.Pod, namesPool bool) check.Remedy {
 	return d.threads.warned(r, resized)
 }
 
-// removeRemedy has a command, and is true, only where the limit is known to stay removed.
+// removeRemedy is the fix that removes limits.cpu. It has a command, and returns true, only if the limit is known to stay removed.
 func (d demand) removeRemedy(c *facts.Pod) (check.Remedy, bool) {
 	const effect = "Without a quota there is no throttling. Runtimes that size their threads by the limit then count the node's CPUs."
 	summary := "Remove limits.cpu. Busy CPUs are still shared by requests.cpu."
@@ -191,7 +191,7 @@ func threadAdvice(d demand) []check.Remedy {
 	return []check.Remedy{{Summary: fmt.Sprintf("Run no more than %s at once in container %s: %s.", check.Plural(fits, "thread"), d.Container.Name, d.threads.Advice(counted)), Effect: effect}}
 }
 
-// setLimit gives a container, or the pod where the limit is its, so much CPU.
+// setLimit sets a container's CPU limit, or the pod-level limit if that is the one that applies.
 func setLimit(c *facts.Pod, container, summary, effect string, cpus float64, env ...corev1.EnvVar) check.Remedy {
 	if static, _ := c.StaticCPU(); static && cpus == math.Trunc(cpus) && alloc.QOSClass(c.Object, c.Rules) == corev1.PodQOSGuaranteed {
 		effect += " In a Guaranteed pod, a whole number gives the container exclusive CPUs, which have no quota."
@@ -234,7 +234,7 @@ func specLimit(c *facts.Pod, container string) float64 {
 	return c.Object.Spec.Resources.Limits.Cpu().AsApproximateFloat64()
 }
 
-// Quantity rounds CPUs up to a number that people write.
+// Quantity rounds CPUs up: to 10m above 100m, and to 100m above 1 CPU.
 func Quantity(cpus float64) resource.Quantity {
 	milli := math.Ceil(cpus*1000 - 1e-6)
 	step := 1.0

@@ -130,7 +130,7 @@ func changedSettings(k corev1.Container, variable corev1.EnvVar) (changed []sett
 	return changed
 }
 
-// presentValue is a setting's value in a container's spec, by preference in a variable. It is "" if the spec does not have it.
+// presentValue is a setting's value in a container's spec, "" if it has none. The named variable takes precedence.
 func presentValue(k corev1.Container, variable, name string) (value string) {
 	var all, preferred []values.Setting
 	for _, e := range k.Env {

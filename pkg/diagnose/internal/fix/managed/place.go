@@ -10,7 +10,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// inline is the field of an Application, ApplicationSet or HelmRelease that takes a change of values.
+// inline is the field of an Application, ApplicationSet or HelmRelease in which values are changed.
 type inline struct {
 	// object is nil if it was not read.
 	object *change.Object
@@ -34,7 +34,7 @@ func (c *chart) inlineField() values.Path {
 	return nil
 }
 
-// inline follows the field to the object in which a change of it lasts.
+// inline finds the object and field in which a change of values is not reverted.
 func (c *chart) inline() inline {
 	o := c.object
 	in := inline{title: o.Manager.Release(), field: c.inlineField()}

@@ -1,4 +1,4 @@
-// Package managed follows a fix for an object that Helm, Argo CD, Flux or an operator manages to the key where the change lasts.
+// Package managed redirects a fix for an object that Helm, Argo CD, Flux or an operator manages to the key where the change persists.
 package managed
 
 import (
@@ -40,7 +40,7 @@ func NewRouter(s *snapshot.Snapshot, all change.Steps) *Router {
 	return r
 }
 
-// routing is one remedy on its way to the sources of its objects.
+// routing is the state while one remedy is redirected to the sources of its objects.
 type routing struct {
 	*Router
 	subject report.Subject
@@ -51,8 +51,8 @@ type routing struct {
 	editsPods bool
 }
 
-// Route replaces the steps of a remedy that belong in a source by the key to change there, and the commands that apply it.
-// It returns the values of each release, and sets those of the remedy if there is one.
+// Route replaces the steps of a remedy that belong in a source with the key to change there, and the commands that apply it. It returns the
+// values of each release. If there is only one release, it also stores them in the remedy.
 func (r *Router) Route(subject report.Subject, remedy check.Remedy) (check.Remedy, []report.Values) {
 	inSource := slices.ContainsFunc(remedy.Steps, func(s change.Step) bool { return s.InSource })
 	hasSource := inSource || len(remedy.Settings) > 0
@@ -153,7 +153,7 @@ func (x *routing) placeSettings(place string) {
 	}
 }
 
-// through adds to a setting's manual step the source that would revert it otherwise.
+// through adds to a setting's manual step that the change must be made in source, which would otherwise revert it.
 func through(s *report.Setting, source string) {
 	if s.Instruction != "" {
 		s.Instruction = check.Sentences(s.Instruction, "Do that through "+source+".")
@@ -164,7 +164,7 @@ func through(s *report.Setting, source string) {
 	s.Where = source
 }
 
-// valuesNames are the names by which --values can mean the release and no other of the report, the shortest first. "" is no name.
+// valuesNames are the names that identify the release unambiguously in --values, the shortest first. "" means that no name is needed.
 func (r *Router) valuesNames(id report.ReleaseID) []string {
 	alone, nameIsUnique := true, true
 	for other := range r.releases() {
@@ -192,7 +192,7 @@ func (x *routing) given(o *object) (values.Outline, bool) {
 	return nil, false
 }
 
-// again is the command that gave the remedy. A plan has no subject.
+// again is the command that produced the remedy. A plan has no subject.
 func (x *routing) again() change.Steps {
 	pod := x.podOf(x.subject)
 	_, err := x.snap.File(workload.WatchFile)

@@ -9,7 +9,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// nodeJSDefaultMost is where the default heap of Node.js stops following the limit, in all but the newest versions and largest limits.
+// nodeJSDefaultMost is the cap of the default Node.js heap, except in the newest versions and with the largest limits.
 const nodeJSDefaultMost = 2 * Gi
 
 // DefaultHeapFollows reports whether a heap that no option sets is known to grow with a raise of the limit.

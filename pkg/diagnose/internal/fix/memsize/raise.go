@@ -15,7 +15,7 @@ import (
 
 // Need is what is known of the memory that a container needs. The zero value means that demand is unknown.
 type Need struct {
-	// Limit is the limit that would hold the demand, 0 if only a generous step can be tried.
+	// Limit is the limit that covers the demand, 0 if only a generous step can be tried.
 	Limit uint64
 	// Why is the reason for that value, or advice that goes with the step.
 	Why string
@@ -25,7 +25,7 @@ type Need struct {
 	Replicas Replicas
 }
 
-// Replicas is the most that a container held in replicas that were never killed.
+// Replicas is a container's peak memory in replicas that were never OOM-killed.
 type Replicas struct {
 	Count int
 	Peak  uint64
@@ -36,8 +36,8 @@ func Headroom(limit uint64) Need {
 	return Need{Limit: max(limit/2*3, limit+fix.WholeSteps), Why: "that leaves headroom above the current usage."}
 }
 
-// Raise is the fix that raises the memory limit of a container, or of its pod, together with the request, to no more than the node
-// has for pods. It is false where no limit is set.
+// Raise is the fix that raises the memory limit and request of a container, or of its pod, up to the node's allocatable. It is false if no
+// limit is set.
 func Raise(c *facts.Pod, k facts.Container, podLevel bool, need Need) (check.Remedy, bool) {
 	shared := c.Object.Spec.Resources != nil && !c.Object.Spec.Resources.Limits.Memory().IsZero()
 	_, whose := c.LimitField(k.Name, corev1.ResourceMemory)
@@ -109,7 +109,7 @@ func CanRaise(c *facts.Pod, limit uint64) bool {
 	return node == 0 || (node > limit && node-limit >= limit/5)
 }
 
-// forTemplate is [Resources] for the workload's template, which may have changed since the pod was created with the amounts now.
+// forTemplate is [Resources] for the workload's template, which may have changed since the pod was created. now are the pod's amounts.
 func forTemplate(c *facts.Pod, container string, now corev1.ResourceRequirements, want uint64, guess bool) corev1.ResourceRequirements {
 	next, ok := fix.Admitted(c, container)
 	if !ok {
@@ -135,7 +135,7 @@ func forTemplate(c *facts.Pod, container string, now corev1.ResourceRequirements
 	return corev1.ResourceRequirements{Requests: corev1.ResourceList{corev1.ResourceMemory: *now.Limits.Memory()}, Limits: memory(want)}
 }
 
-// healthyReplicas adds the replicas whose cgroups were read. One that reached its limit is left out, as page cache fills any.
+// healthyReplicas adds the replicas whose cgroups were read. One that reached its limit is left out, because page cache fills any limit.
 func healthyReplicas(c *facts.Pod, container string, stored Replicas) Replicas {
 	var read Replicas
 	for _, s := range c.Siblings(container) {

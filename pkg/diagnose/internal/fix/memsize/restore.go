@@ -9,8 +9,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/program"
 )
 
-// LiftCap takes back a heap cap in the pod spec under which the program ran out of heap. before is the earlier heap, 0 if the image
-// set it. With raise, the limit rises to hold it, because the earlier heap alone would bring back the OOM kill.
+// LiftCap reverts a heap cap in the pod spec that made the program run out of heap. before is the earlier heap, 0 if the image set it. With
+// raise, the limit rises too, because the earlier heap alone would bring back the OOM kill.
 func LiftCap(p *profile.Profile, now profile.Heap, before uint64, raise bool) check.Remedy {
 	limit, raised := Bytes(p.Container.Resources.Limits), uint64(0)
 	heap, goal := before, fmt.Sprintf("Restore the heap of %s.", Text(before))

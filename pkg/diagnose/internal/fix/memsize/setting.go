@@ -21,7 +21,7 @@ func Apply(p *profile.Profile, e setting.Edit, goal string, limit uint64) check.
 	return e.Remedy(goal, resources)
 }
 
-// Choice is an edit of a setting at the present limit, and the higher limit that would do instead.
+// Choice is an edit of a setting at the present limit, with a higher limit as the alternative.
 type Choice struct {
 	Edit setting.Edit
 	// Goal is the edit's summary.
@@ -60,7 +60,7 @@ func (ch Choice) Remedies(p *profile.Profile) []check.Remedy {
 // StayAt introduces an alternative to a higher limit.
 func StayAt(limit uint64) string { return fmt.Sprintf("To stay at %s", Text(limit)) }
 
-// Warn gives a remedy the risk of its numbers.
+// Warn adds a side-effect caution to a remedy.
 func Warn(r check.Remedy, format string, args ...any) check.Remedy {
 	r.Warn(report.CautionSideEffect, fmt.Sprintf(format, args...))
 	return r

@@ -10,7 +10,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// checkpointFields are the settings with whose change the kubelet rejects a manager's checkpoint.
+// checkpointFields are the settings whose change makes the kubelet reject a manager's checkpoint.
 var checkpointFields = []struct {
 	file   string
 	fields []string
@@ -19,9 +19,9 @@ var checkpointFields = []struct {
 	{facts.MemoryStatePath, []string{"memoryManagerPolicy", "reservedMemory"}},
 }
 
-// WithKubeletSteps completes a remedy that starts with an edit of the kubelet's configuration: it names the file, and adds the steps
-// by which the edit takes effect. They are manual, because as commands they could be run without the edit. A remedy that names its place
-// is complete, and one with commands lacks only the place.
+// WithKubeletSteps completes a remedy that starts with an edit of the kubelet's configuration: it names the file, and adds the steps that
+// apply the edit. They are manual, because commands could be run without the edit. A remedy that already names the file is unchanged, and
+// one that has commands only gets the file.
 func WithKubeletSteps(s *snapshot.Snapshot, r check.Remedy) check.Remedy {
 	if s == nil || len(r.Steps) == 0 || r.Steps[0].Place != "" {
 		return r

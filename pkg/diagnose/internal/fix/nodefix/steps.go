@@ -7,7 +7,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
 )
 
-// nodeSteps are the commands that a signature can name. The node's distribution decides what they look like.
+// nodeSteps are the commands that a signature can name. They depend on the node's distribution.
 var nodeSteps = map[string]func(*facts.Node) check.Remedy{
 	"ListPods":                 ShowsPods,
 	"ExplainNode":              ExplainsNode,
@@ -76,7 +76,7 @@ func RestartsRuntime(n *facts.Node) check.Remedy {
 	return check.Remedy{Steps: RestartRuntime(n), Cautions: runtimeCautions(n)}
 }
 
-// RestartsRuntimeAndKubelet restarts only one of them where that restarts the other too.
+// RestartsRuntimeAndKubelet restarts both, with a single command if that restarts the other too.
 func RestartsRuntimeAndKubelet(n *facts.Node) check.Remedy {
 	r := RestartsRuntime(n)
 	if kubelet := RestartKubelet(n); !n.IsTalos() && !kubelet.Equal(r.Steps) {
