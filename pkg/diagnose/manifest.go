@@ -38,7 +38,7 @@ func Manifests(s *snapshot.Snapshot, sel workload.Selection, o Options) []report
 	return out
 }
 
-// selectsManifest takes a manifest without a namespace to be in any, as kubectl apply -n does.
+// selectsManifest reports whether a selection includes a manifest. One without a namespace matches any, as with kubectl apply -n.
 func selectsManifest(sel workload.Selection, pod *corev1.Pod) bool {
 	of := manifestSubject(pod)
 	inNamespace := sel.Namespace == "" || cmp.Or(pod.Namespace, sel.Namespace) == sel.Namespace

@@ -24,7 +24,7 @@ import (
 type History struct {
 	data *prometheus.History // nil without one
 	gaps gap.Log
-	// nodes is that of the nodes which pods were removed from. nodesUnread says why it is nil.
+	// nodes is the history of the nodes that pods were removed from. nodesUnread says why it is nil.
 	nodes       *prometheus.Nodes
 	nodesUnread string
 }
@@ -43,7 +43,7 @@ func ReadHistory(s *snapshot.Snapshot, since time.Duration, until time.Time) *Hi
 	return h
 }
 
-// wholeHistory is for callers that pass none.
+// wholeHistory is the snapshot's entire history, for callers that pass none.
 func wholeHistory(s *snapshot.Snapshot) *History {
 	type key struct{}
 	return s.Derived(key{}, func() any { return ReadHistory(s, 0, time.Time{}) }).(*History)
@@ -99,7 +99,8 @@ func explainDeletedPod(s *snapshot.Snapshot, pods []corev1.Pod, namespace, name 
 	return explainByEvents(s, o, namespace, name)
 }
 
-// removalOf is the record of a pod that the snapshot does not have. One that rests on the pod's absence needs the list of pods.
+// removalOf is the removal record of a pod that the snapshot lacks. A record based only on the pod's absence counts only if the pods were
+// listed.
 func (o Options) removalOf(n *facts.Node, namespace, name string) (removals.Record, bool) {
 	r, ok := removals.Read(n.Snap, n.At).Pod(namespace, name, "")
 	if past := o.removals(n).Select(func(r removals.Record) bool {
@@ -111,7 +112,7 @@ func (o Options) removalOf(n *facts.Node, namespace, name string) (removals.Reco
 	return r, ok && (unread == nil || !r.Unconfirmed)
 }
 
-// explainByEvents explains a pod of which there are only traces. It counts as deleted if the list of pods was read.
+// explainByEvents explains a pod that is known only from events or removal records. It counts as deleted if the list of pods was read.
 func explainByEvents(s *snapshot.Snapshot, o Options, namespace, name string) (report.Report, bool) {
 	removal, removed := o.removalOf(facts.NewNode(s, "", o.At), namespace, name)
 	if removed {
@@ -199,7 +200,7 @@ func gonePod(s *snapshot.Snapshot, o Options, h *prometheus.History, pod *corev1
 	}
 }
 
-// refersToPod matches any namespace if that is empty.
+// refersToPod reports whether ref is the named pod. An empty namespace matches any.
 func refersToPod(ref corev1.ObjectReference, namespace, name string) bool {
 	inNamespace := namespace == "" || ref.Namespace == namespace
 	return ref.Kind == "Pod" && ref.Name == name && inNamespace

@@ -6,7 +6,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Dedupe keeps the first of equal source and field.
+// Dedupe keeps the first evidence for each source and field.
 func Dedupe(in []report.Evidence) []report.Evidence {
 	var out []report.Evidence
 	for _, e := range in {

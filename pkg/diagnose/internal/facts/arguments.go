@@ -17,7 +17,7 @@ type Argument struct {
 	program.Location
 }
 
-// ArgumentsOf lists them in the order in which the program gets them.
+// ArgumentsOf lists a container's arguments that hold a setting, in command-line order.
 func ArgumentsOf(s *snapshot.Snapshot, k *corev1.Container) (out []Argument) {
 	add := func(field, of string, words []string) {
 		locations := program.Locations(words)

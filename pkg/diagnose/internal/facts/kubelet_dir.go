@@ -9,7 +9,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// KubeletDir is the kubelet's root directory unless --root-dir names another, as a bundle has it.
+// KubeletDir is the kubelet's default root directory (--root-dir), as a path in a bundle.
 const KubeletDir = "var/lib/kubelet"
 
 // otherKubeletDirs are the root directories of k0s, MicroK8s and early K3s, tried when the distribution is unknown.

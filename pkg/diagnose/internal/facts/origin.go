@@ -27,7 +27,7 @@ type Origin struct {
 	Parent *Origin
 }
 
-// OriginOf follows an object's owners to the top. Either object or pod may be nil, but not both.
+// OriginOf follows an object's owners to the top. object is nil if only its pod was read. Otherwise pod may be nil.
 func (all Sources) OriginOf(object *metav1.ObjectMeta, pod *corev1.Pod) Origin {
 	return all.walk(object, pod, map[*values.Source]bool{})
 }

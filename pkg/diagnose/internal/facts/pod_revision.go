@@ -7,7 +7,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// RevisionState reports whether a pod was created from its workload's present template.
+// RevisionState is whether a pod was created from its workload's current template.
 type RevisionState int
 
 const (

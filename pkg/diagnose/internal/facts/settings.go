@@ -27,7 +27,7 @@ func (s Settings) Texts() []string {
 	return out
 }
 
-// SetSource is the source of values that --set supposes.
+// SetSource is the evidence source of values from --set.
 const SetSource = "kubelet:--set"
 
 // Has reports whether an evidence field refers to one of the settings: "a", "a.key", "a[key]", or a list of these.

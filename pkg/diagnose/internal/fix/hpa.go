@@ -24,8 +24,8 @@ const (
 	hpasNotListed = "HPAs were not read."
 )
 
-// CheckReplicas makes a remedy that scales a workload hold against its HorizontalPodAutoscaler: it moves the HPA's bounds
-// instead, or fails. Other remedies are returned as they are.
+// CheckReplicas checks a remedy that scales a workload against its HorizontalPodAutoscaler. If the HPA would undo it, the remedy moves the
+// HPA's bounds instead, or fails. Other remedies are returned unchanged.
 func CheckReplicas(s *snapshot.Snapshot, r check.Remedy) check.Remedy {
 	noted := false
 	for i, step := range r.Steps {
@@ -60,7 +60,7 @@ func CheckReplicas(s *snapshot.Snapshot, r check.Remedy) check.Remedy {
 	return r
 }
 
-// raiseBounds is the one step that keeps at least so many replicas. Above minReplicas an HPA removes them once they are idle.
+// raiseBounds raises minReplicas, and maxReplicas if needed. An HPA removes idle replicas above minReplicas.
 func raiseBounds(hpa *autoscalingv2.HorizontalPodAutoscaler, replicas int64) (steps change.Steps, advice string) {
 	spec, fields := map[string]any{"minReplicas": replicas}, "minReplicas"
 	if replicas > int64(hpa.Spec.MaxReplicas) {
@@ -74,7 +74,7 @@ func raiseBounds(hpa *autoscalingv2.HorizontalPodAutoscaler, replicas int64) (st
 	return steps, advice
 }
 
-// noteHPAsUnread says that a remedy was not checked against HorizontalPodAutoscalers, wherever its check claims anything.
+// noteHPAsUnread notes that HorizontalPodAutoscalers were not read: in the remedy's check if one ran, otherwise as a caution.
 func noteHPAsUnread(r check.Remedy) check.Remedy {
 	if r.Check == nil || r.Check.Outcome == report.NotChecked {
 		r.Warn(report.CautionNote, hpasNotListed+" One could change the number of replicas after this fix.")
@@ -112,7 +112,7 @@ func scaleTargets(c *facts.Pod) []change.Object {
 	return out
 }
 
-// underHPA warns of the scaling points that the new pod's requests move. An HPA's utilization is usage divided by the request.
+// underHPA warns if the new requests change the usage at which an HPA scales. An HPA's utilization is usage divided by the request.
 func (v verdict) underHPA(r check.Remedy) check.Remedy {
 	c, o := v.intent.pod, facts.WorkloadOf(v.intent.pod)
 	if v.result == nil { // a controller that is not modelled creates the pod

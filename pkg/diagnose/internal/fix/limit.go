@@ -11,8 +11,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/policy"
 )
 
-// RaiseLimit sets a container's limit, and any variables, and leaves its request alone. Only in a Guaranteed pod does the request
-// follow, and only if the node has that much unrequested: a pod that stays Pending would fix nothing.
+// RaiseLimit sets a container's limit, and any variables, but not its request. The request follows only in a Guaranteed pod, and only if
+// the node has room for it: a pod that stays Pending would fix nothing.
 func RaiseLimit(c *facts.Pod, container, summary string, name corev1.ResourceName, limit resource.Quantity, env ...corev1.EnvVar) check.Remedy {
 	in := intent{pod: c, want: containerChange(c, container, nil, corev1.ResourceList{name: limit}), summary: summary}
 	if in.want.Env = env; name == corev1.ResourceCPU {
@@ -39,8 +39,8 @@ func hasStaticManager(c *facts.Pod) bool {
 	return c.ConfigErr == nil && (c.Config.CPUManagerPolicy == "static" || c.Config.MemoryManagerPolicy == "Static")
 }
 
-// RemoveLimit takes a container's limit out of its workload's template. It is false unless that is known to leave the new pod
-// without a limit, accepted, and in its QoS class.
+// RemoveLimit removes a container's limit from its workload's template. It is false unless the new pod is known to be admitted, to have no
+// limit, and to keep its QoS class.
 func RemoveLimit(c *facts.Pod, container, summary string, name corev1.ResourceName) (check.Remedy, bool) {
 	k, _ := c.ContainerNamed(container)
 	template, ns := c.Template(container), policiesOf(c)

@@ -15,8 +15,8 @@ import (
 // runsOnce are the owner kinds that represent a single run, such as builds and CI jobs.
 var runsOnce = map[string]bool{"Build": true, "TaskRun": true, "PipelineRun": true, "Workflow": true, "EphemeralRunner": true}
 
-// ofForeignOwner plans a change of a pod whose controller is no built-in workload. It has an edit only if there is a tree in which to
-// search for the key.
+// ofForeignOwner plans a change of a pod whose controller is not a built-in workload. It has an edit only if the owner or the chart's
+// values were read, so that the key can be found.
 func (in intent) ofForeignOwner(controller *metav1.OwnerReference) plan {
 	c, where := in.pod, foreignOwner(in.pod, controller)
 	p := plan{summary: in.setIn(where), unchecked: unknownOwner(controller)}

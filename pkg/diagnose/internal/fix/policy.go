@@ -15,7 +15,7 @@ import (
 // maxRaisedBounds is how many values of LimitRanges and ResourceQuotas one fix raises.
 const maxRaisedBounds = 6
 
-// relaxed judges the fix again with each maximum that rejects it raised far enough. ok is false if that does not get it accepted.
+// relaxed checks the fix again after raising each maximum that rejects it. ok is false if it is still rejected.
 func relaxed(first verdict) (v verdict, bounds []policy.Bound, ok bool) {
 	v = withRatio(first)
 	in, ns := first.intent, policiesOf(first.intent.pod)
@@ -33,8 +33,8 @@ func relaxed(first verdict) (v verdict, bounds []policy.Bound, ok bool) {
 	return v, bounds, v.rejected == nil && len(bounds) > 0
 }
 
-// raisingPolicy is the fix with the values that the rule asked for, after the LimitRanges and ResourceQuotas that reject them
-// were raised. It has failed its check if the API server denies it. mayEdit is false if the user is known to lack the permission, or a tool would revert the edit.
+// raisingPolicy is the fix that keeps the requested values, and first raises the LimitRanges and ResourceQuotas that reject them. It fails
+// its check if the API server denies it. mayEdit is false if the user is known to lack the permission, or a tool would revert the edit.
 func raisingPolicy(asked check.Remedy, first verdict) (r check.Remedy, mayEdit, ok bool) {
 	v, bounds, ok := relaxed(first)
 	if !ok || first.intent.want.Empty() {
@@ -90,8 +90,8 @@ func raisingPolicy(asked check.Remedy, first verdict) (r check.Remedy, mayEdit, 
 	return r, mayEdit, true
 }
 
-// stillDoubles reports whether a lowered fix still doubles the resource that a bound cut, which is worth trying before a
-// namespace's policy is changed.
+// stillDoubles reports whether a fix that a bound has lowered still doubles the resource. That is worth trying before a namespace's policy
+// is changed.
 func (v verdict) stillDoubles(bound *policy.Violation) bool {
 	_, now, lowered := v.intent.target(bound.Resource)
 	return lowered/2 >= now

@@ -48,7 +48,7 @@ func (v verdict) replacementOf(other facts.Sharer, ranges []corev1.LimitRange) p
 	return r
 }
 
-// quotaAtMaximum warns if the quotas hold fewer replicas after the fix, and fewer than an HPA may ask for.
+// quotaAtMaximum warns if the quotas allow fewer replicas after the fix, and fewer than the HPA's maxReplicas.
 func (v verdict) quotaAtMaximum(hpa *autoscalingv2.HorizontalPodAutoscaler) string {
 	ns := policiesOf(v.intent.pod)
 	if v.intent.policies != nil {

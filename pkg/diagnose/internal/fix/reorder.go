@@ -13,8 +13,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Reorder lists the containers of a rejected pod in another order, which is the one in which the kubelet allocates to them.
-// c is nil for a pod from a manifest.
+// Reorder is the fix that reorders the containers of a rejected pod, because the kubelet allocates to them in spec order. c is nil for a
+// pod from a manifest.
 func Reorder(c *facts.Pod, summary string, old, order []string) check.Remedy {
 	r := check.Remedy{Summary: summary, Short: "reorder the containers"}
 	r.Warn(report.CautionSideEffect, fmt.Sprintf("Container %s then starts first, and is the default of kubectl logs and exec.", order[0]))

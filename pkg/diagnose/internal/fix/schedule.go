@@ -11,7 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// schedule checks that the nodes that were read take the new pods.
+// schedule checks that the new pods fit on the nodes that were read.
 func (v *verdict) schedule(surge bool) {
 	c, o := v.intent.pod, facts.WorkloadOf(v.intent.pod)
 	perNode := o != nil && o.Kind == "DaemonSet"

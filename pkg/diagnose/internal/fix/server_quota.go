@@ -13,7 +13,7 @@ import (
 
 // A dry run creates one pod, but a rollout replaces all. This file checks the others against a quota that is known only from denials.
 
-// probeQuotas asks for a pod as large as all new ones together, if the quotas were not read. A denial then has their figures.
+// probeQuotas requests a dry run of one pod as large as all new pods together, if the quotas were not read. A denial reveals their figures.
 func (a *admission) probeQuotas(v verdict, r dryrun.Request) {
 	replicas, want := int64(v.replacement.Created), v.plan.applies
 	denied := a.outcome == outcomeDeniedForSize || a.outcome == outcomeDeniedAtAnySize

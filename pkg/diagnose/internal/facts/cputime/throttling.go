@@ -6,7 +6,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// RequestDiffersFromUsage is the reason of a finding that nothing throttles a container, with a request to settle on in SettleFigure.
+// RequestDiffersFromUsage is the reason of a finding that a container is not throttled, with a suggested request in SettleFigure.
 const RequestDiffersFromUsage report.Reason = "RequestDiffersFromUsage"
 
 // SettleFigure is the kind of the figure with that request.

@@ -51,7 +51,7 @@ func WaitedInAllRuns(c *facts.Pod, k facts.Container) (Waited, bool) {
 	return w, w.Share >= ShortShare && w.Used < w.Share
 }
 
-// ShortShare of its time is how long a container must wait for a CPU before that explains a probe that fails.
+// ShortShare is the share of time that a container must wait for a CPU before that explains a failing probe.
 const ShortShare = 0.5
 
 func waitedUsec(g cgroup.Group) (uint64, bool) {

@@ -17,8 +17,7 @@ const Startup = time.Minute
 type Shape struct {
 	// Kind is "" if the samples do not show it.
 	Kind report.RunShape
-	// From is the usage before the rise, and Over how long the rise to the peak took. For a level run, they are its usage and how
-	// long it kept that.
+	// From is the usage before the rise, and Over how long the rise to the peak took. For a flat run, they are its usage and duration.
 	From uint64
 	Over time.Duration
 	// PerSecond is the rate of the rise in bytes.
@@ -28,7 +27,7 @@ type Shape struct {
 	Because   []report.Evidence
 }
 
-// highest is the most that the run held up to an age. It hides the teeth of garbage collection.
+// highest is the peak usage up to an age. It smooths out the sawtooth of garbage collection.
 func (r Run) highest(age time.Duration) uint64 {
 	most := r.Samples[0].Held
 	for _, s := range r.Samples {
@@ -54,7 +53,8 @@ func (r Run) KilledFarBelowLimit() bool {
 	return r.End != nil && r.End.Reason == facts.ReasonOOMKilled && r.limit > 0 && r.Peak <= r.limit/4*3
 }
 
-// unsampledRise is the shape of such a run. Steady growth explains the kill only if it covers half of the way that was left.
+// unsampledRise is the shape of a run that was OOM-killed far below its limit. Steady growth explains the kill only if it covers half of
+// the remaining distance to the limit.
 func (r Run) unsampledRise(sampled Shape) Shape {
 	gap := max(r.Lasted()-r.Age(r.Last()), time.Second)
 	switch {

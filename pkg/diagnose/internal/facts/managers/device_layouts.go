@@ -46,7 +46,7 @@ func (n *Node) DeviceLayouts(pod *corev1.Pod) []DeviceLayout {
 	return layouts
 }
 
-// placing extends a layout by each way to spread the unplaced devices of a resource over the NUMA nodes.
+// placing returns one layout for each way to spread the unplaced devices of a resource over the NUMA nodes.
 func (l DeviceLayout) placing(name string, nodes []int) []DeviceLayout {
 	unplaced, located := 0, false
 	for _, d := range l.plugins().all {
@@ -94,7 +94,7 @@ func (l DeviceLayout) with(name string, positions []int, text string) DeviceLayo
 	return DeviceLayout{&n, text}
 }
 
-// splits yields each way to write total as a sum of so many parts. The slice is reused.
+// splits yields each way to write total as a sum of parts numbers. The slice is reused.
 func splits(total, parts int) iter.Seq[[]int] {
 	return func(yield func([]int) bool) {
 		counts := make([]int, parts)

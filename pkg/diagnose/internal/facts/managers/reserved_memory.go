@@ -34,7 +34,7 @@ func (u MemorySum) Arithmetic() string {
 	return fmt.Sprintf("%s: reservedMemory %s; %s", u.Name, given, want)
 }
 
-// MemorySums are the two sums of each type of memory that has one.
+// MemorySums compares reservedMemory with the total reservation, for each type of memory that is in either.
 func MemorySums(given []kubeletconfig.MemoryReservation, reserved map[corev1.ResourceName]kubeletconfig.Reserved) []MemorySum {
 	sums := map[corev1.ResourceName]*MemorySum{}
 	at := func(name corev1.ResourceName) *MemorySum {

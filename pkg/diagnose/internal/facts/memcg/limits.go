@@ -9,8 +9,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 )
 
-// SliceRepeatsLimit reports whether the pod's memory limit is only the container's own: it has the same value, and no other
-// container runs at the same time.
+// SliceRepeatsLimit reports whether the pod cgroup's memory limit is just this container's: it has the same value, and no other container
+// runs at the same time.
 func SliceRepeatsLimit(c *facts.Pod, k facts.Container) bool {
 	limit, _ := c.MemoryLimit()
 	return SliceRepeatsLimitOf(c, k, limit)

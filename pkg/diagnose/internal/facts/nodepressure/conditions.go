@@ -38,7 +38,7 @@ func ConditionOf(signal string) corev1.NodeConditionType {
 	}
 }
 
-// Condition quotes the node's condition where it is true.
+// Condition quotes the node's pressure condition for a signal, if it is True.
 func Condition(n *facts.Node, signal string) (report.Evidence, bool) {
 	if n.Object == nil {
 		return report.Evidence{}, false

@@ -35,7 +35,7 @@ func (b Bound) Same(other Bound) bool {
 	return b.Object() == other.Object() && b.Key == other.Key && b.Item == other.Item
 }
 
-// Change is "the memory maximum of LimitRange caps from 1Gi to 2Gi".
+// Change describes the raise, as in "the memory maximum of LimitRange caps from 1Gi to 2Gi".
 func (b Bound) Change() string {
 	field := string(b.Key) + " of"
 	if b.Kind == limitRangeKind {

@@ -56,7 +56,7 @@ func processesOf(c *facts.Pod, k facts.Container) []Process {
 	if !k.Running() || c.Node.Name == "" {
 		return nil
 	}
-	// What a command in the container read has the PIDs of the container's own namespace.
+	// Processes that were read by exec in the container have the PIDs of its own namespace.
 	inside := program.ContainerFolder(cgroup.ContainerID(k.Status.ContainerID))
 	if root, err := fs.Sub(c.FS, inside); err == nil {
 		if list, _ := cgroup.Processes(root); len(list) > 0 {
@@ -129,7 +129,8 @@ type Kill struct {
 	kernlog.Kill
 	// Processes are the container's at that moment, largest first.
 	Processes []Process
-	// Complete is set if they are all of them. Otherwise the kernel listed more than this container, or nothing, and they are the victims.
+	// Complete is set if Processes are all of the container's. Otherwise they are only the victims, because the kernel listed more than
+	// this container, or nothing.
 	Complete bool
 }
 

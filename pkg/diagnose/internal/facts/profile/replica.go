@@ -21,7 +21,7 @@ var replicaNodes = facts.OfNode(func(n *facts.Node) map[string]*facts.Node {
 // maxReplicas bounds the running replicas that are tried.
 const maxReplicas = 8
 
-// replicaOf prefers a replica whose command line was read.
+// replicaOf returns the profile of the container in a running replica, preferably one whose command line was read.
 func replicaOf(c *facts.Pod, k facts.Container) *Profile {
 	if _, ok := workload.Of(&c.Object.ObjectMeta); !ok || c.Snap == nil || k.End() == nil {
 		return nil

@@ -29,14 +29,14 @@ type chart struct {
 	set, undo          values.Tree
 	manual, undoByHand []string
 
-	// unkept describes the edits by kubectl that the values lack. conflicts is set if the fix changes a field that kubectl owns.
+	// unkept describes the kubectl edits that the values lack. conflicts is set if the fix changes a field that kubectl owns.
 	unkept    []string
 	conflicts bool
 	// running describes the images that the values may lack, and that neither Helm nor kubectl is known to have set.
 	running []string
 	// otherImage is set if Helm has set an image that the given values do not have, so another revision runs.
 	otherImage bool
-	// flag is the further one of the upgrade, if any.
+	// flag is an extra flag for helm upgrade, if any.
 	flag string
 
 	// end is the index after the release's last step. touched marks it until that is known.

@@ -7,8 +7,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Deliver is the last step that changes a fix, in a report and in a plan. It routes the fix to the place where it lasts, and derives
-// the undo from the steps that result. It also returns the values of each release.
+// Deliver is the last step that changes a fix, in a report and in a plan. It routes the fix to the place where it is not reverted, and
+// derives the undo from the resulting steps. It also returns the values of each release.
 func (r *Router) Deliver(subject report.Subject, remedy check.Remedy, undoer fix.Undoer) (check.Remedy, []report.Values) {
 	remedy, located := r.Route(subject, remedy)
 	if remedy.Steps.Runnable() && remedy.Steps.Effect() == change.Deletes && !remedy.Cautions.Risky() {

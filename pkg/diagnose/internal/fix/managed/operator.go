@@ -21,7 +21,8 @@ func (o *object) hasUnreadOperator() bool {
 	return o.Generator == nil && o.Manager.Owner != nil && !o.Manager.OwnerIsGenerated()
 }
 
-// inOperator moves an edit of resources to the field of the operator's resource. It gets a command if nothing else manages that.
+// inOperator moves an edit of resources to a field of the operator's custom resource. It has a command only if no tool manages that
+// resource.
 func (x *routing) inOperator(step change.Step, o *object, d difference) change.Steps {
 	owner := o.Generator
 	title := facts.KindAndName(owner.Object.Kind, owner.Object.Name)

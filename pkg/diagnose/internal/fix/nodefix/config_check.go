@@ -45,8 +45,8 @@ func ConfigEdit(steps change.Steps) (change.Edit, bool) {
 	return change.Edit{}, false
 }
 
-// CheckConfig sets the outcome of a remedy that edits the kubelet's configuration. If the kubelet starts with the
-// edit, judge gets the node as it would be. A rejected checkpoint does not count: remedies say when to delete it.
+// CheckConfig sets the outcome of a remedy that edits the kubelet's configuration. If the kubelet starts with the edit, judge is called
+// with the edited node. A rejected checkpoint does not count, because remedies say when to delete it.
 func CheckConfig(n *managers.Node, r *check.Remedy, judge func(after *managers.Node) *report.Check) {
 	edit, ok := ConfigEdit(r.Steps)
 	if !ok || len(n.Supposed) > 0 {

@@ -13,8 +13,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// WhileDrained takes steps on a node between a drain and an uncordon. The manual step between them keeps a failed drain from being
-// overrun by pasted commands.
+// WhileDrained runs steps on a node between a drain and an uncordon. A manual step after the drain keeps pasted commands from running if
+// the drain failed.
 func WhileDrained(n *facts.Node, summary string, steps change.Steps) check.Remedy {
 	r := Drain(n, summary, "")
 	if steps.Runnable() {
