@@ -38,6 +38,9 @@ func TestLiveRunsFindWhatBundlesTell(t *testing.T) {
 				if strings.HasPrefix(path, "nodes/") && !slices.Contains(told, filepath.Base(path)) {
 					continue
 				}
+				if path == "cluster/managers.json" { // outlines, from which the server cannot serve the objects
+					continue
+				}
 				if list, ok := cluster.items(path); ok && strings.HasPrefix(path, "cluster/") { // in the order in which `collect` writes them
 					slices.SortFunc(list, func(a, b unstructured.Unstructured) int {
 						return cmp.Or(cmp.Compare(a.GetNamespace(), b.GetNamespace()), cmp.Compare(a.GetName(), b.GetName()))
