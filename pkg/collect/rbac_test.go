@@ -64,7 +64,10 @@ func TestClusterRole(t *testing.T) {
 	groups.collect(t, Request{Removal: WholeCluster})
 	drifted := driftedServer(t)
 	drifted.collect(t, Request{Removal: WholeCluster})
-	for _, other := range []*server{k, drifted, groups, elsewhere, old, cron, dra, logs} {
+	azure := karpenterServer(t)
+	azure.objects["nodeclaims"][0]["spec"] = map[string]any{"nodeClassRef": map[string]any{"group": "karpenter.azure.com", "kind": "AKSNodeClass", "name": "default"}}
+	azure.collect(t, Request{Removal: WholeCluster, Plan: true, NodeClasses: true})
+	for _, other := range []*server{k, azure, drifted, groups, elsewhere, old, cron, dra, logs} {
 		maps.Copy(s.used, other.used)
 	}
 	delete(s.used, "")

@@ -109,7 +109,7 @@ func (s *stored) week() past.World {
 
 // store writes the week into blocks and starts a Prometheus on them.
 func (s *stored) store(ctx context.Context) error {
-	s.truth = slices.Concat(s.week().Scrape(s.ago(7*24+1), s.now), kills.Series(s.ago(1)), s.karpenter(), s.autoscaler(), s.peaks())
+	s.truth = slices.Concat(s.week().Scrape(s.ago(7*24+1), s.now), kills.Series(s.ago(1)), s.karpenter(), s.autoscaler(), s.peaks(), past.Removed(s.now))
 	slices.SortStableFunc(s.truth, func(a, b past.Series) int { return strings.Compare(a.Labels["__name__"], b.Labels["__name__"]) })
 	file, data := filepath.Join(s.Dir(), "week.txt"), filepath.Join(s.Dir(), "stored")
 	f, err := os.Create(file)

@@ -172,7 +172,7 @@ func (l *Log) termination(n *node) []episode {
 	if !ok {
 		return nil
 	}
-	v := verdictOf(s, report.Proven)
+	v := verdictOf(s)
 	v.cause, v.detail = trace.Deleted, NotInterrupted
 	claims := l.claimsOf(n)
 	if len(claims) > 0 && !slices.ContainsFunc(claims, func(c *claim) bool { return !c.expiredAt(s.At) }) {
@@ -222,10 +222,10 @@ func (l *Log) NodeClaim(name string) (Record, bool) {
 
 func (c *claim) verdict() verdict {
 	if c.reason != nil {
-		return verdictOf(*c.reason, report.Proven)
+		return verdictOf(*c.reason)
 	}
 	s, _ := c.signs.first(trace.Terminates, always, forever)
-	v := verdictOf(s, report.Proven)
+	v := verdictOf(s)
 	if v.cause = trace.Deleted; c.expiredAt(c.removed) {
 		return c.expiry(v)
 	}

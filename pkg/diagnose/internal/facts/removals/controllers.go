@@ -31,7 +31,7 @@ func (l *Log) combinedDeletion(controller workload.Subject, at time.Time) (Sign,
 
 // byController says why a controller deleted a pod.
 func (l *Log) byController(r *Record, deleted Sign) verdict {
-	v := verdictOf(deleted, report.Proven)
+	v := verdictOf(deleted)
 	w := l.owners.Workload(r.Controller)
 	v.actor, v.cause = w.Kind, trace.DeletedByOwner
 	switch r.Controller.Kind {
@@ -203,7 +203,7 @@ func (l *Log) endOfJob(job workload.Subject, from time.Time) (Record, bool) {
 	if !ok || object != nil && s.Event.InvolvedObject.UID != object.UID {
 		return Record{}, false
 	}
-	v := verdictOf(s, report.Proven)
+	v := verdictOf(s)
 	v.actor = workload.Job.Kind
 	r.set(s.At, v)
 	return r, true

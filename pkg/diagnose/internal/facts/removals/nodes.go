@@ -170,7 +170,7 @@ func (n *node) announcements() (out []episode) {
 		if s.Cause == trace.Shutdown {
 			strength, ends = observed, isRecovery
 		}
-		e := n.episodeFrom(s.At, verdictOf(s, report.Proven), strength, ends)
+		e := n.episodeFrom(s.At, verdictOf(s), strength, ends)
 		// An interruption has several events, of which only one names its kind.
 		if i := slices.IndexFunc(out, func(o episode) bool { return o.cause == e.cause && o.actor == e.actor && o.until.Equal(e.until) }); i < 0 {
 			out = append(out, e)
@@ -200,7 +200,7 @@ func (l *Log) silentActors() (a actors) {
 	}
 	nodes, _ := l.snap.Nodes()
 	for i := range nodes {
-		if t, _, ok := strongestTaint(nodes[i].Spec.Taints); ok && t.Actor == trace.EKS {
+		if t, ok := strongestTaint(nodes[i].Spec.Taints); ok && t.Actor == trace.EKS {
 			a.upgrade = []report.Evidence{{Source: "api:nodes/" + nodes[i].Name, Field: "spec.taints", Value: trace.EKSNodeGroup + "=unschedulable", Means: "its node group is being upgraded"}}
 			break
 		}
@@ -208,14 +208,14 @@ func (l *Log) silentActors() (a actors) {
 	return a
 }
 
-func strongestTaint(taints []corev1.Taint) (found trace.Taint, of corev1.Taint, ok bool) {
+func strongestTaint(taints []corev1.Taint) (found trace.Taint, ok bool) {
 	least := 0
 	for _, t := range taints {
 		if sign, rank, known := trace.OfTaint(t.Key, t.Value); known && (!ok || rank < least) {
-			found, of, least, ok = sign, t, rank, true
+			found, least, ok = sign, rank, true
 		}
 	}
-	return found, of, ok
+	return found, ok
 }
 
 // cordons returns the drains that a cordon suggests.
@@ -280,7 +280,7 @@ func (n *node) explainCordon(e *episode, a actors) {
 // mayBeInNodeGroup reports whether the node has the taint of an EKS upgrade, or was deleted by the cloud controller and not by Karpenter.
 func (n *node) mayBeInNodeGroup() bool {
 	if n.object != nil {
-		t, _, ok := strongestTaint(n.object.Spec.Taints)
+		t, ok := strongestTaint(n.object.Spec.Taints)
 		return ok && t.Actor == trace.EKS
 	}
 	ofKarpenter := n.claim != nil || slices.ContainsFunc(n.signs, func(s Sign) bool { return s.Actor == trace.Karpenter })
@@ -293,7 +293,7 @@ func (n *node) losses() (out []episode) {
 		if s.Role != trace.Vanishes {
 			continue
 		}
-		v, at := verdictOf(s, report.Proven), s.At
+		v, at := verdictOf(s), s.At
 		if failed, ok := n.failedAt(s.At); ok && failed.Detail == "" {
 			v.cause, v.detail, at = trace.NodeLost, NotReady, failed.At
 			v = v.with(failed.evidence())

@@ -219,7 +219,7 @@ func (p *life) ownTrace(until time.Time, deleted Sign, byOwner bool) (Sign, bool
 
 // byOwnTrace takes the actor from the pod's event, and fills in missing details from its node.
 func (l *Log) byOwnTrace(r *Record, own Sign) {
-	v, n := verdictOf(own, report.Proven), l.nodes[r.Node]
+	v, n := verdictOf(own), l.nodes[r.Node]
 	e, during := n.episodeAt(own.At)
 	switch {
 	case own.Actor == trace.Scheduler:

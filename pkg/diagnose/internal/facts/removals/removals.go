@@ -65,8 +65,8 @@ type verdict struct {
 	because    []report.Evidence
 }
 
-func verdictOf(s Sign, confidence report.Confidence) verdict {
-	return verdict{s.Actor, s.Cause, s.Detail, confidence, []report.Evidence{s.evidence()}}
+func verdictOf(s Sign) verdict {
+	return verdict{s.Actor, s.Cause, s.Detail, report.Proven, []report.Evidence{s.evidence()}}
 }
 
 func (s Sign) evidence() report.Evidence {

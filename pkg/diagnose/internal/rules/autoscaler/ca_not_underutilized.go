@@ -64,7 +64,7 @@ func caNotUnderutilized(a *Node) []check.Finding {
 	if f.Cap(a.FlagConfidence(u.ThresholdFlag)); a.Unpublished(u.ThresholdFlag) {
 		f.Figures = append(f.Figures, report.FigureNote.Row("The threshold is assumed. "+scaledown.ProviderOf(a.Cluster.Cluster, support.ClusterAutoscaler).Name+" also removes busier nodes."))
 	}
-	f.Remedies = a.lessUse(u)
+	f.Remedies = a.lessUse()
 	f.Key = string(u.Resource)
 	return needed(f)
 }
@@ -80,7 +80,7 @@ func useFigure(p autoscaler.Part) report.Figure {
 }
 
 // lessUse names the settings with which the node would be underutilized, as far as the provider has them.
-func (a *Node) lessUse(u autoscaler.Utilization) []check.Remedy {
+func (a *Node) lessUse() []check.Remedy {
 	everywhere := report.Warn(report.CautionSideEffect, "This applies to every node whose node group does not override the threshold.")
 	needed := check.NoChange("The node can only be scaled down if its pods request less.")
 	threshold := append(a.remediesFor(placement.NotUnderutilized), needed)[0]
