@@ -18,7 +18,7 @@ import (
 	"github.com/noderes/kubectl-noderes/test/tlstest"
 )
 
-var dependsOnScope = regexp.MustCompile(`was not replayed: [^"]*|Its field is not known, because [^"]*|at least \d+ more pods?`)
+var dependsOnScope = regexp.MustCompile(`was not replayed: [^"]*|Its field is not known, because [^"]*|at least \d+ more pods?|The HelmRelease was not read: [^.]*\. `)
 
 // What a live run collects has to do for every answer that the API server's objects and the kubelet's endpoints can give.
 func TestLiveRunsFindWhatBundlesTell(t *testing.T) {

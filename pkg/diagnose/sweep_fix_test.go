@@ -51,7 +51,11 @@ func mustShow(r report.Report) []string {
 	fix := r.Answer.Fix
 	texts := slices.Concat([]string{fix.Summary, fix.Safer, fix.Verify}, fix.Instead, fix.Cautions.Texts(), strings.Split(fix.Command, "\n"))
 	for _, c := range fix.Changes {
-		texts = append(texts, c.Field, "→ "+c.New)
+		if list := render.ResultYAML(*fix); list != "" && len(fix.Week) > 0 && strings.HasPrefix(c.Field, "disruption.budgets") {
+			texts = append(texts, list)
+		} else {
+			texts = append(texts, c.Field, "→ "+c.New)
+		}
 	}
 	for _, step := range fix.Steps {
 		texts = append(texts, step.Manual)

@@ -64,9 +64,30 @@ func patchLines(word string, width int) (lines []string) {
 		if head, value, ok := strings.Cut(line, `","value":`); ok && lipgloss.Width(line) > width {
 			lines, line = append(lines, head+`",`), strings.Repeat(" ", len(before)+1)+`"value":`+value
 		}
-		lines = append(lines, line)
+		lines = append(lines, wrapJSON(line, strings.Repeat(" ", len(before)+len(` "value":{`)), width)...)
 	}
 	return lines
+}
+
+// wrapJSON breaks a line after commas that are outside strings, where white space does not change the value.
+func wrapJSON(line, indent string, width int) (lines []string) {
+	inString, escaped, end := false, false, 0
+	for i, r := range line {
+		switch {
+		case escaped:
+			escaped = false
+		case r == '\\':
+			escaped = true
+		case r == '"':
+			inString = !inString
+		case r == ',' && !inString && (end == 0 || lipgloss.Width(line[:i+1]) <= width):
+			end = i + 1
+		}
+	}
+	if lipgloss.Width(line) <= width || end == 0 || end == len(line) {
+		return []string{line}
+	}
+	return append([]string{line[:end]}, wrapJSON(indent+line[end:], indent, width)...)
 }
 
 // withValues joins each flag with the word after it, unless only that makes a line too wide.

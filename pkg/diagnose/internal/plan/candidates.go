@@ -83,7 +83,7 @@ func (c *candidates) of(b scaledown.Block, isNeed bool) []*proposal {
 	for _, option := range c.fixer.Options(c.fixer.ForWorkload(b)) {
 		if f := c.proposalOf(option); f != nil {
 			if f.lifts, f.forNeed = b.Cause(), isNeed; option.CoversAll {
-				f.lifts.Object = f.target
+				f.lifts.Object, f.lifts.Key = f.target, ""
 			}
 			all = append(all, f)
 		}

@@ -1,6 +1,9 @@
 package autoscaler
 
 import (
+	"cmp"
+	"slices"
+
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
@@ -10,7 +13,9 @@ import (
 // podsFinding is one about the pods that hold the node by one rule.
 func (a *Node) podsFinding(code report.Code, confidence report.Confidence, headline, summary string, pods []heldPod, proof func(heldPod) report.Evidence) check.Finding {
 	f := check.NewFinding(code, check.Weaker(confidence, a.Belongs), a.Subject(), summary)
-	f.Headline, f.Reason, f.Key = headline, report.Reason(pods[0].blockers[0].Reason), scaledown.WorkloadName(pods[0].pod)
+	// A pool's report groups findings by their key, so it must not depend on the names of pods.
+	first := slices.MinFunc(pods, func(a, b heldPod) int { return cmp.Compare(scaledown.WorkloadName(a.pod), scaledown.WorkloadName(b.pod)) })
+	f.Headline, f.Reason, f.Key = headline, report.Reason(first.blockers[0].Reason), scaledown.WorkloadName(first.pod)
 	for _, h := range pods[:min(len(pods), scaledown.MostPods)] {
 		f.Because = append(f.Because, proof(h))
 	}

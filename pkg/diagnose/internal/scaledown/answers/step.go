@@ -78,7 +78,7 @@ func isBlocker(cause scaledown.Cause) bool {
 func lifts(step plan.Step, f check.Finding) bool {
 	onFreedNode := f.Subject.Kind != "Node" || slices.Contains(step.Effect.Frees, f.Subject.Name)
 	return scaledown.Blocks(f) && slices.ContainsFunc(step.Lifts, func(l scaledown.Cause) bool {
-		sameObject := f.Key == l.Key || f.Code.Has(report.Budgeted) && slices.Contains(strings.Split(f.Key, ","), l.Key)
+		sameObject := l.Key == "" || f.Key == l.Key || f.Code.Has(report.Budgeted) && slices.Contains(strings.Split(f.Key, ","), l.Key)
 		anyObject := f.Key == "" || f.Subject.Kind == "Node" && f.Code.Has(report.CoversAllPods|report.Need|report.BlocksEviction) && onFreedNode
 		return f.Code == l.Code && (sameObject || anyObject && onFreedNode)
 	})
