@@ -57,9 +57,9 @@ type Planner struct {
 
 	results map[question]*result
 	// futures are the forecasts without a change at later moments.
-	futures     map[time.Time]*outcome
-	simulations int
-	err         error // why the search was cancelled
+	futures              map[time.Time]*outcome
+	simulations, started int   // started counts the searches
+	err                  error // why the search was cancelled
 }
 
 // question is what a search is for: to shrink some pools, whose names are joined by newlines, or to free one node.
@@ -95,9 +95,16 @@ func newPlanner(c *scaledown.Cluster, o Options, effort *scaledown.Effort, forec
 	return p
 }
 
+// Each search passes over the whole cluster, so a command about many pools or nodes searches only for the first ones: minSearches, or
+// in a small cluster as many as pass over searchObjects pods and nodes.
+const minSearches, searchObjects = 8, 8_000
+
 // solve searches with half of the effort that is left, so that later questions get some too.
 func (p *Planner) solve(q question) *result {
 	if p.results[q] == nil {
+		if p.started++; p.started > max(minSearches, searchObjects/(1+len(p.facts.Pods)+len(p.facts.Nodes))) {
+			return &result{search: &search{Planner: p, goal: goal{start: p.start}, bounded: true}}
+		}
 		gaps := p.facts.Gaps
 		p.facts.NoteIn(&gap.Log{}) // those of other nodes are not the question's
 		p.results[q] = p.newSearch(q, (p.effort.Spent+p.effort.Limit)/2).solve()
