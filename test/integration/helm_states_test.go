@@ -79,11 +79,14 @@ func (r release) live(t *testing.T) *appsv1.Deployment {
 func (r release) oomFix(t *testing.T) managedFix {
 	t.Helper()
 	r.starved.Store(r.namespace, true)
-	app := r.live(t).Spec.Template.Spec.Containers[0]
+	template := r.live(t).Spec.Template
+	app := template.Spec.Containers[0]
 	isKilled := func(p corev1.Pod) bool {
 		k := p.Spec.Containers[0]
 		current := p.DeletionTimestamp == nil && k.Image == app.Image && k.Resources.Limits.Memory().Equal(*app.Resources.Limits.Memory())
-		return current && len(p.Status.ContainerStatuses) > 0 && p.Status.ContainerStatuses[0].RestartCount > 0
+		// A pod from before a restart has the same containers, and is about to be deleted.
+		const restartedAt = "kubectl.kubernetes.io/restartedAt"
+		return current && p.Annotations[restartedAt] == template.Annotations[restartedAt] && len(p.Status.ContainerStatuses) > 0 && p.Status.ContainerStatuses[0].RestartCount > 0
 	}
 	pods := r.until(t, r.namespace, "search is killed", func(pods []corev1.Pod) bool { return slices.ContainsFunc(pods, isKilled) })
 	pod := pods[slices.IndexFunc(pods, isKilled)].Name
