@@ -167,7 +167,7 @@ func (f *fleet) terminate(name string) {
 	drop(f.store, func(p *corev1.Pod) bool { return p.Spec.NodeName == name })
 }
 
-// countPDBs writes the statuses of the PodDisruptionBudgets, all of which have maxUnavailable as a number.
+// countPDBs writes the statuses of the PodDisruptionBudgets, none of which has a percentage.
 func (f *fleet) countPDBs() {
 	for _, b := range all[*policyv1.PodDisruptionBudget](f.store) {
 		var pods int32
@@ -176,8 +176,13 @@ func (f *fleet) countPDBs() {
 				pods++
 			}
 		}
-		desired := max(0, pods-b.Spec.MaxUnavailable.IntVal)
-		b.Status = policyv1.PodDisruptionBudgetStatus{ExpectedPods: pods, CurrentHealthy: pods, DesiredHealthy: desired, DisruptionsAllowed: pods - desired}
+		var desired int32
+		if b.Spec.MinAvailable != nil {
+			desired = b.Spec.MinAvailable.IntVal
+		} else {
+			desired = max(0, pods-b.Spec.MaxUnavailable.IntVal)
+		}
+		b.Status = policyv1.PodDisruptionBudgetStatus{ExpectedPods: pods, CurrentHealthy: pods, DesiredHealthy: desired, DisruptionsAllowed: max(0, pods-desired)}
 	}
 }
 

@@ -14,7 +14,9 @@ import (
 func (a *Node) podsFinding(code report.Code, confidence report.Confidence, headline, summary string, pods []heldPod, proof func(heldPod) report.Evidence) check.Finding {
 	f := check.NewFinding(code, check.Weaker(confidence, a.Belongs), a.Subject(), summary)
 	// A pool's report groups findings by their key, so it must not depend on the names of pods.
-	first := slices.MinFunc(pods, func(a, b heldPod) int { return cmp.Compare(scaledown.WorkloadName(a.pod), scaledown.WorkloadName(b.pod)) })
+	first := slices.MinFunc(pods, func(a, b heldPod) int {
+		return cmp.Compare(scaledown.WorkloadName(a.pod), scaledown.WorkloadName(b.pod))
+	})
 	f.Headline, f.Reason, f.Key = headline, report.Reason(first.blockers[0].Reason), scaledown.WorkloadName(first.pod)
 	for _, h := range pods[:min(len(pods), scaledown.MostPods)] {
 		f.Because = append(f.Because, proof(h))
