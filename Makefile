@@ -92,8 +92,9 @@ vet:
 staticcheck:
 	$(GO) run $(STATICCHECK) ./...
 
+# Git stops looking for renames when many files have changed, and a moved file would then count as new.
 golangci-lint:
-	$(GO) run $(GOLANGCI_LINT) run --new-from-rev $(LINTED_SINCE) ./...
+	GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0=diff.renameLimit GIT_CONFIG_VALUE_0=0 $(GO) run $(GOLANGCI_LINT) run --new-from-rev $(LINTED_SINCE) ./...
 
 ## update-golden: rewrite golden files and generated docs
 update-golden:

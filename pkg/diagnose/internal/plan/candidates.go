@@ -19,7 +19,7 @@ const (
 	routine tier = iota
 	// unusual ones are right only for some workloads, such as another replica of a StatefulSet.
 	unusual
-	// lastResort ones lift a protection that may have a good reason. A plan has them only if it has no other step.
+	// lastResort ones lift a protection that may have a good reason, or only shorten a wait. A plan has them only if it has no other step.
 	lastResort
 )
 
@@ -123,7 +123,7 @@ func (c *candidates) proposalOf(option scaledown.FixOption) *proposal {
 	}
 	switch f.irreplaceable = !option.Planned && (c.fixer.ExposesIrreplaceable(edits) || r.Cautions.Has(report.CautionDataLoss)); {
 	case option.Planned:
-	case f.irreplaceable, f.risk.Rank() >= report.WeakerPDB.Rank():
+	case f.irreplaceable, option.OnlySooner, f.risk.Rank() >= report.WeakerPDB.Rank():
 		f.tier = lastResort
 	default:
 		f.tier = unusual

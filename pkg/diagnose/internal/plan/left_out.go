@@ -28,8 +28,8 @@ func (r *result) noteLeftOut(last *outcome) {
 		gaps.AddText("fixes with small savings", leftOut, "the plan leaves out a fix of explain that saves less than its minimum for a step", "")
 	}
 	if nodes := r.freedBy(last, slices.Concat(byLevel(moves.moves, lastResort)...)); len(nodes) > 0 {
-		gaps.AddText("fixes that need the workload's owner", leftOut,
-			"the plan leaves out fixes that lift a protection which may have a good reason, such as that of a Job or of local data; explain node shows them for "+scaledown.Some(nodes), "")
+		gaps.AddText("fixes of last resort", leftOut,
+			"the plan leaves out fixes that only shorten a timer, or that lift a protection which may have a good reason; explain node shows them for "+scaledown.Some(nodes), "")
 	}
 	if nodes := slices.Sorted(slices.Values(moves.postponed)); len(nodes) > 0 {
 		gaps.AddText("fixes of nodes that wait for a time", leftOut,

@@ -21,6 +21,8 @@ type FixOption struct {
 	Target, Action string
 	// Planned marks a routine change. The search tries any other only once no routine change helps.
 	Planned bool
+	// OnlySooner marks a change that brings forward what waiting achieves too.
+	OnlySooner bool
 	// CoversAll marks a setting that lifts the blocker for every workload.
 	CoversAll bool
 	// Rebuild returns the steps for another overlay. It is set if they index a list that other fixes change too.

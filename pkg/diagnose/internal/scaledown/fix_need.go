@@ -100,6 +100,6 @@ func (f *Fixer) shortenConsolidateAfter(b Block) []FixOption {
 		Effect:   "those nodes become consolidation destinations, and all of this node's pods fit in the simulation",
 		Cautions: report.Warn(report.CautionRestart, "Every node in the NodePool without a pod event for that long becomes consolidatable."),
 	})
-	fix.Planned = false
+	fix.Planned, fix.OnlySooner = false, true
 	return []FixOption{fix}
 }

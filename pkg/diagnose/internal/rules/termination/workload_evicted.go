@@ -149,7 +149,9 @@ func keepsBeingEvicted(c *facts.Pod, of report.Subject, all []removals.Record) b
 	hpa := facts.HPAOf(c.Snap, objectref.Object{Kind: of.Kind, Namespace: of.Namespace, Name: of.Name})
 	all = slices.DeleteFunc(slices.Clone(all), func(r removals.Record) bool {
 		rescaled := hpa != nil && hpa.Status.LastScaleTime != nil && hpa.Status.LastScaleTime.After(r.At.Time)
-		return rescaled || r.FromHistory || r.Actor == "" && r.Cause == trace.Unknown
+		// A controller's events are rate limited, so a pod without an event of its own may have gone in a rollout before its node did.
+		inferred := r.Own == nil && r.Confidence != report.Proven
+		return rescaled || inferred || r.FromHistory || r.Actor == "" && r.Cause == trace.Unknown
 	})
 	replicas, known := c.Replicas()
 	if !known || len(all) < max(turnover.LeastLoops, 2*replicas) {
