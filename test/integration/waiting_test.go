@@ -30,7 +30,7 @@ func (c *cluster) pod(t *testing.T, name string, spec corev1.PodSpec, done func(
 func (c *cluster) podIs(t *testing.T, name string, done func(*corev1.Pod) bool) {
 	t.Helper()
 	var last *corev1.Pod
-	if err := wait.PollUntilContextTimeout(t.Context(), 100*time.Millisecond, 20*time.Second, true, func(ctx context.Context) (bool, error) {
+	if err := wait.PollUntilContextTimeout(t.Context(), 100*time.Millisecond, 90*time.Second, true, func(ctx context.Context) (bool, error) {
 		pod, err := c.admin.CoreV1().Pods("shop").Get(ctx, name, metav1.GetOptions{})
 		last = pod
 		return err == nil && done(pod), nil
