@@ -22,7 +22,8 @@ func inBlockingWindow(w *world) {
 	w.Pools[0].Spec.Disruption.Budgets = []karpenter.Budget{{Nodes: "100%"}, {Nodes: "0", Schedule: new("0 6 * * *"), Duration: &metav1.Duration{Duration: 8 * time.Hour}}}
 }
 
-// withWaitingDestinations restarts consolidateAfter on all nodes but the first. No plan may evict their pods.
+// withWaitingDestinations restarts consolidateAfter on all nodes but the first. Every pod is protected, and only those of the
+// first node have a fix.
 func withWaitingDestinations(w *world) {
 	w.Pools[0].Spec.Disruption.ConsolidateAfter = karpenter.NillableDuration{Duration: 15 * time.Minute, Set: true, Text: "15m"}
 	for i := 1; i < len(w.Claims); i++ {
@@ -31,8 +32,8 @@ func withWaitingDestinations(w *world) {
 		status.Conditions = slices.DeleteFunc(status.Conditions, func(c metav1.Condition) bool { return c.Type == karpenter.ConditionConsolidatable })
 	}
 	for i := range w.Pods {
-		if pod := &w.Pods[i]; pod.Spec.NodeName != "n0" {
-			protected("true")(pod)
+		pod := &w.Pods[i]
+		if protected("true")(pod); pod.Spec.NodeName != "n0" {
 			pod.OwnerReferences = nil
 		}
 	}
@@ -50,12 +51,12 @@ func withTimedAnnotations(w *world) {
 func TestPlanAccountsForNodesThatWait(t *testing.T) {
 	for name, c := range map[string]struct {
 		edit func(*world)
-		// from is when the steps take effect. It is zero if they do at once.
+		// from is when the steps take effect.
 		from time.Time
 	}{
 		"window":       {inBlockingWindow, now.Add(5 * time.Hour)},
 		"annotation":   {withTimedAnnotations, now.Add(3 * time.Hour)},
-		"destinations": {withWaitingDestinations, time.Time{}},
+		"destinations": {withWaitingDestinations, now.Add(4 * time.Minute)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			planned := 0
@@ -90,9 +91,6 @@ func checkStepsWait(t *testing.T, s *snapshot.Snapshot, plan *report.Plan, from 
 		if edits = append(edits, step.Edits...); !cmp.Or(step.From, &metav1.Time{}).Time.Equal(from) {
 			t.Errorf("a step takes effect at %v, want %v", step.From, from)
 		}
-	}
-	if from.IsZero() {
-		return
 	}
 	for at, want := range map[time.Time]int{from.Add(-time.Minute): plan.Now.Nodes, from: plan.Steps[len(plan.Steps)-1].After.Nodes} {
 		after, err := diagnose.ReadRemoval(s, diagnose.Options{At: at}).After(edits)
