@@ -124,7 +124,7 @@ sweeps:
 race: export CGO_ENABLED := 1
 race: LIVE = $(shell grep -lE '(http|tls)test\.|liveCluster' pkg/cli/*_test.go | xargs grep -hoE '^func Test[A-Za-z0-9_]+' | cut -c6- | paste -sd'|' -)
 race:
-	$(GO) test -race -timeout 15m -skip '^TestReadIsEnough$$' ./pkg/collect/... ./pkg/internal/dump ./pkg/snapshot
+	$(GO) test -race -timeout 15m -skip '^TestReadIsEnough$$' ./pkg/collect/... ./pkg/cli/internal/dump ./pkg/snapshot
 	$(GO) test -race -timeout 15m -run '^($(LIVE))$$' -skip '$(SWEEPS)' ./pkg/cli
 
 ## fuzz: run each fuzz target for FUZZTIME
@@ -253,7 +253,7 @@ e2e-programs:
 
 ## programs-test: start real programs with the values that fixes advise
 programs-test: programs-test-build
-	$(GO) test ./pkg/internal/program -tags programs -count=1 -timeout 20m -v -run 'TestRealPrograms/$(RUN)' -programs '$(PROGRAMS_DIR)'
+	$(GO) test ./pkg/internal/tables/program -tags programs -count=1 -timeout 20m -v -run 'TestRealPrograms/$(RUN)' -programs '$(PROGRAMS_DIR)'
 
 programs-test-build:
 	hack/install-programs '$(PROGRAMS_DIR)'

@@ -11,7 +11,7 @@ import (
 	"k8s.io/cli-runtime/pkg/printers"
 	"k8s.io/kubectl/pkg/util/templates"
 
-	"github.com/noderes/kubectl-noderes/pkg/internal/helmdiff"
+	"github.com/noderes/kubectl-noderes/pkg/cli/internal/helmdiff"
 	"github.com/noderes/kubectl-noderes/pkg/render"
 )
 

@@ -4,7 +4,7 @@ import (
 	"regexp"
 
 	"github.com/noderes/kubectl-noderes/pkg/disruption/price"
-	"github.com/noderes/kubectl-noderes/pkg/internal/unwrap"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/unwrap"
 )
 
 // maxPastedPrices is the largest price file that is searched for tables within pasted text.

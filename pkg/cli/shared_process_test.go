@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/noderes/kubectl-noderes/pkg/cli/internal/dump"
 	"github.com/noderes/kubectl-noderes/pkg/demo"
-	"github.com/noderes/kubectl-noderes/pkg/internal/dump"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 

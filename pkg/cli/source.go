@@ -11,9 +11,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/noderes/kubectl-noderes/pkg/cli/internal/dump"
 	"github.com/noderes/kubectl-noderes/pkg/collect"
 	"github.com/noderes/kubectl-noderes/pkg/demo"
-	"github.com/noderes/kubectl-noderes/pkg/internal/dump"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/noderes/kubectl-noderes/pkg/internal/dump"
+	"github.com/noderes/kubectl-noderes/pkg/cli/internal/dump"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 

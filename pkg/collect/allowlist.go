@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/noderes/kubectl-noderes/pkg/internal/allowlist"
-	"github.com/noderes/kubectl-noderes/pkg/internal/mask"
-	"github.com/noderes/kubectl-noderes/pkg/internal/writers"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/allowlist"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/mask"
+	"github.com/noderes/kubectl-noderes/pkg/internal/records/writers"
 )
 
 // neighbour prefixes the sections for objects that were not asked about.

@@ -3,7 +3,7 @@ package collect
 import (
 	"slices"
 
-	"github.com/noderes/kubectl-noderes/pkg/internal/program"
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/program"
 )
 
 // locateArguments records which arguments of a pod's or a template's containers hold a setting, before redaction moves them.

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
-	"github.com/noderes/kubectl-noderes/pkg/internal/nodeclass"
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/nodeclass"
 )
 
 var ec2NodeClasses, aksNodeClasses = nodeclass.EC2.Resource, nodeclass.AKS.Resource

@@ -11,8 +11,8 @@ import (
 	"k8s.io/apimachinery/pkg/fields"
 
 	"github.com/noderes/kubectl-noderes/pkg/collect/nodepod"
-	"github.com/noderes/kubectl-noderes/pkg/internal/deviceplugin"
-	"github.com/noderes/kubectl-noderes/pkg/internal/platform"
+	"github.com/noderes/kubectl-noderes/pkg/internal/records/deviceplugin"
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/platform"
 	"github.com/noderes/kubectl-noderes/pkg/kubeletdir"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )

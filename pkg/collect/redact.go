@@ -11,8 +11,8 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/noderes/kubectl-noderes/pkg/internal/allowlist"
-	"github.com/noderes/kubectl-noderes/pkg/internal/program"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/allowlist"
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/program"
 )
 
 var (

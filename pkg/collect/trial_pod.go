@@ -12,8 +12,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
-	"github.com/noderes/kubectl-noderes/pkg/internal/dryrun"
-	"github.com/noderes/kubectl-noderes/pkg/internal/intake"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/intake"
+	"github.com/noderes/kubectl-noderes/pkg/internal/records/dryrun"
 )
 
 // templateOf is the pod template of a workload, or a pod itself. It is untyped, so that it keeps fields that are newer than this program.

@@ -6,7 +6,7 @@ import (
 
 	utilnet "k8s.io/apimachinery/pkg/util/net"
 
-	"github.com/noderes/kubectl-noderes/pkg/internal/mask"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/mask"
 )
 
 // warningLog has the Warning headers of one dry run's response.

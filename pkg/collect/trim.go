@@ -9,8 +9,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/collect/nodepod"
-	"github.com/noderes/kubectl-noderes/pkg/internal/allowlist"
-	"github.com/noderes/kubectl-noderes/pkg/internal/mask"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/allowlist"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/mask"
 )
 
 // protobuf is asked for where there may be tens of thousands of objects: it is

@@ -18,7 +18,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/past"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/termination"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/watch"
-	"github.com/noderes/kubectl-noderes/pkg/internal/fragment"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/fragment"
 	"github.com/noderes/kubectl-noderes/pkg/prometheus"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"

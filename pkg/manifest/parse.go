@@ -15,7 +15,7 @@ import (
 	kjson "sigs.k8s.io/json"
 	"sigs.k8s.io/yaml"
 
-	"github.com/noderes/kubectl-noderes/pkg/internal/unwrap"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/unwrap"
 )
 
 // Object is one object of a file.

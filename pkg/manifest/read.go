@@ -12,7 +12,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/noderes/kubectl-noderes/pkg/internal/intake"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/intake"
 )
 
 const (

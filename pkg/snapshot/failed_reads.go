@@ -8,7 +8,7 @@ import (
 
 	kjson "sigs.k8s.io/json"
 
-	"github.com/noderes/kubectl-noderes/pkg/internal/mask"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/mask"
 )
 
 // FailedRead is the gap of a request that failed, as opposed to data that was skipped or does not exist.

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/noderes/kubectl-noderes/pkg/internal/objectstream"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/objectstream"
 )
 
 // loss records the items of a list that could not be read.

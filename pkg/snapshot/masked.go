@@ -3,8 +3,8 @@ package snapshot
 import (
 	"sync"
 
-	"github.com/noderes/kubectl-noderes/pkg/internal/intake"
-	"github.com/noderes/kubectl-noderes/pkg/internal/mask"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/intake"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/mask"
 )
 
 // maskingOf returns the masking function for a free-text file. It is nil for lists, which are masked item by item, and for numeric

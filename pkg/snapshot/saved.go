@@ -13,7 +13,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/noderes/kubectl-noderes/pkg/internal/objectstream"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/objectstream"
 	"github.com/noderes/kubectl-noderes/pkg/manifest"
 )
 

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"regexp"
 
-	"github.com/noderes/kubectl-noderes/pkg/internal/fragment"
-	"github.com/noderes/kubectl-noderes/pkg/internal/unwrap"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/fragment"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/unwrap"
 )
 
 // kubeletLine matches a log line of the kubelet, or of a program that embeds it: in journal format, where it captures the host name,

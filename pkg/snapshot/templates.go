@@ -12,8 +12,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 
-	"github.com/noderes/kubectl-noderes/pkg/internal/fragment"
-	"github.com/noderes/kubectl-noderes/pkg/internal/objectstream"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/fragment"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/objectstream"
 )
 
 // PastedText is the [Manifest] Tool of a snapshot that was put together from the blocks of a text.

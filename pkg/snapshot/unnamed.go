@@ -5,7 +5,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/noderes/kubectl-noderes/pkg/internal/fragment"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/fragment"
 )
 
 // Earlier releases used these placeholders for names that were missing in an excerpt, and their bundles still have them. The current

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/noderes/kubectl-noderes/pkg/internal/dryrun"
-	"github.com/noderes/kubectl-noderes/pkg/internal/objectstream"
-	"github.com/noderes/kubectl-noderes/pkg/internal/values"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/objectstream"
+	"github.com/noderes/kubectl-noderes/pkg/internal/records/dryrun"
+	"github.com/noderes/kubectl-noderes/pkg/internal/records/values"
 )
 
 // WithValues returns the snapshot with this content for cluster/values.json, the outline of a chart's values. All else is shared with s.

@@ -16,7 +16,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/noderes/kubectl-noderes/pkg/collect/reader"
-	"github.com/noderes/kubectl-noderes/pkg/internal/deviceplugin"
+	"github.com/noderes/kubectl-noderes/pkg/internal/records/deviceplugin"
 	"github.com/noderes/kubectl-noderes/pkg/kubeletdir"
 )
 

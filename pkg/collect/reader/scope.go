@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/noderes/kubectl-noderes/pkg/internal/deviceplugin"
+	"github.com/noderes/kubectl-noderes/pkg/internal/records/deviceplugin"
 	"github.com/noderes/kubectl-noderes/pkg/kubeletdir"
 )
 

@@ -1,6 +1,6 @@
 package facts
 
-import "github.com/noderes/kubectl-noderes/pkg/internal/fragment"
+import "github.com/noderes/kubectl-noderes/pkg/internal/input/fragment"
 
 // Unseen reports whether the pod comes from a fragment that does not show a field. Such a field is unknown, not unset.
 func (c *Pod) Unseen(field fragment.Field) bool { return fragment.Unseen(&c.Object.ObjectMeta, field) }

@@ -3,7 +3,7 @@ package facts
 import (
 	"fmt"
 
-	"github.com/noderes/kubectl-noderes/pkg/internal/platform"
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/platform"
 )
 
 // Platform is what the node's platform allows.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
-	"github.com/noderes/kubectl-noderes/pkg/internal/platform"
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/platform"
 )
 
 // autopilotMemory is the most memory that a pod of Autopilot's general-purpose class can request.

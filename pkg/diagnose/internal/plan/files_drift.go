@@ -12,8 +12,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
-	"github.com/noderes/kubectl-noderes/pkg/internal/allowlist"
-	"github.com/noderes/kubectl-noderes/pkg/internal/nodeclass"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/allowlist"
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/nodeclass"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
-	"github.com/noderes/kubectl-noderes/pkg/internal/support"
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/support"
 )
 
 // Elsewhere is whether kube-scheduler could place the pods of a node that is not Karpenter's on the nodes that stay. It knows nothing

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/noderes/kubectl-noderes/pkg/internal/support"
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/support"
 )
 
 // Supports reports whether the cluster's version of the feature's autoscaler has it.

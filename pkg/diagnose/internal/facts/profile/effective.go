@@ -3,7 +3,7 @@ package profile
 import (
 	"slices"
 
-	"github.com/noderes/kubectl-noderes/pkg/internal/program"
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/program"
 )
 
 // Value is what a setting is in a container.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/internal/values"
+	"github.com/noderes/kubectl-noderes/pkg/internal/records/values"
 )
 
 // difference is an edit, split into the parts that have a key of their own in values.

@@ -5,7 +5,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/types"
 
-	"github.com/noderes/kubectl-noderes/pkg/internal/program"
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/program"
 )
 
 // immutableRisk says what to do if the edit is in an immutable ConfigMap, and is "" otherwise.

@@ -2,7 +2,7 @@ package turnover
 
 import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/removals"
-	"github.com/noderes/kubectl-noderes/pkg/internal/trace"
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 

@@ -1,0 +1,176 @@
+// Package describe rebuilds pods, nodes and their events from the output of kubectl describe, or from any part of it. What the
+// text does not show, or shows with a value that cannot be parsed, is marked as unseen, because an unset limit would mean that there is none.
+package describe
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/fragment"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/unwrap"
+)
+
+// Result is what a text describes.
+type Result struct {
+	*fragment.Set
+	// Now is when the text was printed, zero if that is not known. Events have times only if it is.
+	Now time.Time
+	// NowFrom is what Now was derived from.
+	NowFrom string
+	// Broken are the objects that were left out, and Other counts those of other kinds.
+	Broken []Broken
+	Other  int
+	// Err is set if a text exceeds a limit. Nothing was added then.
+	Err error
+}
+
+// Broken is an object that could not be rebuilt.
+type Broken struct {
+	Kind, Name string
+	Err        error
+}
+
+var (
+	nameLine = regexp.MustCompile(`^Name:[ \t]+\S+$`)
+	// signature is a line, or a pair of lines, that only kubectl describe and kubectl get events print.
+	signature = regexp.MustCompile(`(?m)^(?:[0-9]+[:-])?[ \t]*(?:Name:[ \t]+\S+[ \t\r]*\n\s*(?:Namespace|Roles?):|` +
+		`(?:Last )?State:[ \t]+(?:Running|Waiting|Terminated)[ \t\r]*$|Reason:[ \t]+(?:OOMKilled|Evicted|\w*Error|\w+BackOff|OutOf\w+)[ \t\r]*$|` +
+		`(?:Exit Code|Restart Count):[ \t]+[0-9]+[ \t\r]*$|(?:Limits|Requests|Capacity|Allocatable):\s+[a-z][\w./-]+:[ \t]+[0-9]|` +
+		`(?:Normal|Warning)[ \t]+[A-Z]\w+[ \t]+(?:[0-9]+[smhdy]|<\w+>)|(?:\S+[ \t]+){1,5}(?:Normal|Warning)[ \t]+[A-Z]\w+[ \t]+(?i:pod|node)/|` +
+		`(?:Ready|\w+Pressure)[ \t]+(?:True|False|Unknown)[ \t]+\w{3}, )`)
+)
+
+// Recognizes reports whether a text has any part of the output of kubectl describe.
+func Recognizes(text []byte) bool { return unwrap.FindNear(signature, text, signatureHints...) != nil }
+
+var signatureHints = []string{
+	"Name:", "State:", "Reason:", "Exit Code:", "Restart Count:", "Limits:", "Requests:", "Capacity:", "Allocatable:", "Normal", "Warning", "Ready", "Pressure",
+}
+
+// Parse adds the objects of texts to a set. fallback is taken as the time of printing if they do not give one; it may be zero.
+func Parse(into *fragment.Set, fallback time.Time, texts ...string) Result {
+	r := Result{Set: into}
+	var all []*object
+	for _, text := range texts {
+		objects, err := split(text)
+		if err != nil {
+			r.Err = err
+			return r
+		}
+		for _, lines := range objects {
+			if o := r.read(blocks(lines)); o != nil {
+				all = append(all, o)
+			}
+		}
+	}
+	if r.Now.IsZero() {
+		r.Now = fallback
+	}
+	for _, o := range all {
+		if r.NowFrom != "" && o.newest.After(r.Now) { // ages are rounded down
+			r.Now = o.newest
+		}
+	}
+	var alone []corev1.Event
+	for _, o := range all {
+		events := o.eventsAt(r.Now)
+		// The rows of kubectl get events name their own object.
+		alone = append(alone, slices.DeleteFunc(slices.Clone(events), func(e corev1.Event) bool { return e.InvolvedObject.Name == "" })...)
+		events = slices.DeleteFunc(events, func(e corev1.Event) bool { return e.InvolvedObject.Name != "" })
+		switch {
+		case o.pod != nil:
+			o.finishPod(r.Now)
+			fragment.CompleteStatus(o.pod, events)
+			r.AddPod(*o.pod, events)
+		case o.node != nil:
+			r.AddNode(*o.node, events)
+		default:
+			r.AddEvents(events)
+		}
+	}
+	r.AddEvents(alone)
+	return r
+}
+
+// read returns nil for an object that is left out.
+func (r *Result) read(top section) *object {
+	o := &object{top: top, set: r.Set}
+	hasAny := func(keys ...string) bool { return slices.ContainsFunc(keys, top.has) }
+	kind := "Event"
+	switch {
+	case hasAny(nodeKeys...) && !top.has("Namespace"), slices.ContainsFunc(top.list("Conditions"), nodeCondition.MatchString):
+		kind, o.node = "Node", o.readNode()
+	case hasAny("Selector", "Pod Template", "API Version"):
+		r.Other++
+		return nil
+	case hasAny("Containers", "Init Containers", "Node", "QoS Class", "Controlled By", "Start Time", "Reason"):
+		kind = "Pod"
+		o.readPod()
+	case top.has("Name") && top.has("Events") && !top.has("Namespace"):
+		kind, o.node = "Node", o.readNode()
+	case top.has("Events") && (top.has("Name") || top.has("Status")):
+		kind = "Pod"
+		o.readPod()
+	case top.has("Name"):
+		r.Other++
+		return nil
+	}
+	o.readEvents()
+	if o.err != nil {
+		r.Broken = append(r.Broken, Broken{kind, top.value("Name"), o.err})
+		return nil
+	}
+	if now, from := o.printedAt(); now.After(r.Now) {
+		r.Now, r.NowFrom = now, from
+	}
+	return o
+}
+
+// object is one described object while it is read.
+type object struct {
+	top    section
+	set    *fragment.Set
+	pod    *corev1.Pod
+	node   *corev1.Node
+	events []event
+	// newest is the latest time that the object names, and renewed that of a node's lease.
+	newest, renewed time.Time
+	// deleted is for how long the pod has been terminating; nil if it is not.
+	deleted *time.Duration
+	err     error // the first
+}
+
+// drop names a value that cannot be parsed, where the object is of use without it.
+func (o *object) drop(what, value string) { o.set.Drop("%s %.60q: it cannot be parsed", what, value) }
+
+func (o *object) fail(what, value string) {
+	if o.err == nil {
+		o.err = fmt.Errorf("%s %.60q cannot be parsed", what, value)
+	}
+}
+
+// printedAt derives the time of printing from a time that is given both as a date and as an age, or from the lease of a ready node,
+// which is renewed every 10 seconds.
+func (o *object) printedAt() (time.Time, string) {
+	if o.node != nil {
+		for _, c := range o.node.Status.Conditions {
+			if c.Type == corev1.NodeReady && c.Status != corev1.ConditionUnknown {
+				return o.renewed, "the node's lease"
+			}
+		}
+		return time.Time{}, ""
+	}
+	if o.pod == nil {
+		return time.Time{}, ""
+	}
+	for _, e := range o.events {
+		if e.Reason == "Scheduled" && e.aged && o.pod.Status.StartTime != nil {
+			return o.pod.Status.StartTime.Add(e.last), "Start Time plus the age of the Scheduled event"
+		}
+	}
+	return time.Time{}, ""
+}

@@ -1,0 +1,124 @@
+package describe
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/fragment"
+)
+
+// event has ages in place of times.
+type event struct {
+	corev1.Event
+	first, last time.Duration
+	aged        bool
+}
+
+const eventAge = `([0-9][0-9smhdy]*|<\w+>)(?: \(x([0-9]{1,9}) over (\S+)\))?`
+
+var (
+	// describedRow is an event of kubectl describe, and listedRow one of kubectl get events or kubectl events.
+	describedRow = regexp.MustCompile(`^\s*(Normal|Warning)\s+(\S+)\s+` + eventAge + `(\s.*)?$`)
+	listedRow    = regexp.MustCompile(`^\s*(?:([a-z0-9-]+)\s+)??` + eventAge + `\s+(Normal|Warning)\s+(\S+)\s+([A-Za-z]+)/(\S+)\s*(.*)$`)
+	eventHeader  = regexp.MustCompile(`^\s*(?:Type\s+Reason\s+Age\s|----\s+------\s+----\s+----\s|(?:NAMESPACE\s+)?LAST SEEN\s+TYPE\s)`)
+	fieldPath    = regexp.MustCompile(`^(spec\.\w+\{[^}]+\}): `)
+	columnGap    = regexp.MustCompile(`\t+| {2,}`)
+	// eventSource separates the source from the message where the columns have collapsed.
+	eventSource = regexp.MustCompile(`^((?:kubelet|karpenter|cluster-autoscaler|[a-z-]+-(?:scheduler|controller|monitor))(?:, \S+)?) (.*)$`)
+)
+
+func isEventRow(text string) bool {
+	hasType := strings.Contains(text, "Normal") || strings.Contains(text, "Warning")
+	return hasType && (describedRow.MatchString(text) || listedRow.MatchString(text))
+}
+
+func (o *object) readEvents() {
+	const maxMessageBytes = 4 << 10
+	for _, line := range o.top.get("Events").lines {
+		last := len(o.events) - 1
+		if m := describedRow.FindStringSubmatch(line); m != nil {
+			e := o.event(m[1], m[2], m[3:6])
+			source, message := splitSource(strings.TrimSpace(m[6]))
+			e.Source.Component, e.Source.Host, _ = strings.Cut(source, ", ")
+			e.Message = message
+			o.events = append(o.events, e)
+		} else if m := listedRow.FindStringSubmatch(line); m != nil {
+			e := o.event(m[5], m[6], m[2:5])
+			e.InvolvedObject = corev1.ObjectReference{Kind: strings.ToUpper(m[7][:1]) + m[7][1:], Namespace: m[1], Name: m[8]}
+			e.Message = m[9]
+			o.events = append(o.events, e)
+		} else if last >= 0 && len(o.events[last].Message) < maxMessageBytes && !eventHeader.MatchString(line) {
+			o.events[last].Message += "\n" + line
+		}
+	}
+}
+
+// event takes the three groups of eventAge.
+func (o *object) event(kind, reason string, age []string) event {
+	e := event{Event: corev1.Event{Type: kind, Reason: reason, Count: max(1, o.number(age[1]))}}
+	e.last, e.aged = parseAge(age[0])
+	e.first, _ = parseAge(age[2])
+	e.first = max(e.first, e.last)
+	return e
+}
+
+func splitSource(text string) (source, message string) {
+	if m := eventSource.FindStringSubmatch(text); m != nil {
+		return m[1], strings.TrimSpace(m[2])
+	}
+	if columns := columnGap.Split(text, 2); len(columns) == 2 {
+		return columns[0], columns[1]
+	}
+	if strings.Contains(strings.Replace(text, ", ", "", 1), " ") {
+		return "", text
+	}
+	return text, ""
+}
+
+// eventsAt returns the events, with times unless now is zero.
+func (o *object) eventsAt(now time.Time) []corev1.Event {
+	var out []corev1.Event
+	for _, e := range o.events {
+		if o.pod != nil && e.InvolvedObject.Name == "" {
+			e.InvolvedObject.FieldPath, e.Message = containerOf(o.pod, &e.Event)
+		}
+		if e.aged && !now.IsZero() {
+			e.FirstTimestamp, e.LastTimestamp = metav1.NewTime(now.Add(-e.first)), metav1.NewTime(now.Add(-e.last))
+		}
+		out = append(out, e.Event)
+	}
+	return out
+}
+
+var (
+	containerReasons = []string{"Pulling", "Pulled", "Created", "Started", "Failed", "BackOff", "Killing", "Unhealthy", "ProbeWarning", "FailedPostStartHook", "FailedPreStopHook"}
+	namedContainer   = regexp.MustCompile(`[Cc]ontainer:? ([a-z0-9-]+)`)
+)
+
+// containerOf finds the container of an event: newer kubectl prints it, else the message may name it, or the pod has only one.
+func containerOf(pod *corev1.Pod, e *corev1.Event) (path, message string) {
+	if m := fieldPath.FindStringSubmatch(e.Message); m != nil {
+		return m[1], e.Message[len(m[0]):]
+	}
+	if !slices.Contains(containerReasons, e.Reason) {
+		return "", e.Message
+	}
+	named := namedContainer.FindStringSubmatch(e.Message)
+	only := len(pod.Spec.InitContainers)+len(pod.Spec.Containers) == 1
+	if only && named != nil && fragment.Unseen(&pod.ObjectMeta, fragment.OtherContainers) {
+		only = len(pod.Spec.Containers) == 1 && fragment.IsUnknown(pod.Spec.Containers[0].Name)
+	}
+	for i, containers := range [][]corev1.Container{pod.Spec.Containers, pod.Spec.InitContainers} {
+		for _, c := range containers {
+			if only || (named != nil && named[1] == c.Name) {
+				return "spec." + []string{"containers", "initContainers"}[i] + "{" + c.Name + "}", e.Message
+			}
+		}
+	}
+	return "", e.Message
+}

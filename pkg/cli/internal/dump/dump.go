@@ -1,0 +1,155 @@
+// Package dump opens what --from is given: a bundle, saved objects, the output of kubectl describe, or the dump of another collector.
+// Each collector's layout has an adapter that lists the paths it wants; no other file is opened, and links are never followed.
+package dump
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/noderes/kubectl-noderes/pkg/cli/internal/describe"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/objectstream"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/unwrap"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+)
+
+// Forms is what can be opened, for a message about an input that is none of it.
+var Forms = []string{
+	"a bundle or an HTML page of kubectl noderes",
+	"objects as kubectl get -o json or -o yaml prints them, or a folder of such files",
+	"the output of kubectl describe pod or kubectl describe node, or a part of it",
+	"manifests, as helm template or kustomize build prints them",
+	"a pod's status, resources or events, or a pasted text with any of these",
+	"kubectl cluster-info dump, printed or as a folder",
+	"a troubleshoot.sh support bundle, a must-gather, an Insights archive or a sosreport",
+	"a kubelet log or a kernel log",
+	"any of these folders as tar, tar.gz, tar.xz or zip",
+}
+
+// ErrUnknown is the error of an input that is none of the [Forms].
+var ErrUnknown = errors.New("unknown format")
+
+// Summary says how an input was read. It is zero for a bundle, a log and a plain file of objects.
+type Summary struct {
+	// Layout names what the input was taken for.
+	Layout string
+	// Files were read, Skipped ones were not wanted, and Links were not followed.
+	Files, Skipped, Links int
+	// TimeFrom is where the snapshot's time is from, empty if the input has none.
+	TimeFrom string
+	// Warnings are about wanted files that could not be used, except for lists, which the snapshot reports itself.
+	Warnings []string
+	// Notes are about the other parts of a pasted text.
+	Notes []string
+}
+
+// Open reads a file or a folder. at, which may be zero, is taken for the time of a text that has only ages.
+func Open(path string, at time.Time) (*snapshot.Snapshot, Summary, error) {
+	info, err := os.Stat(path)
+	if _, missing := os.Lstat(filepath.Join(path, manifestName)); err != nil || missing == nil {
+		s, err := snapshot.Open(path)
+		return s, Summary{}, err
+	}
+	s, summary, err := open(path, info, at)
+	if err != nil {
+		return nil, Summary{}, fmt.Errorf("%q: %w", path, err)
+	}
+	return s, summary, nil
+}
+
+func open(path string, info os.FileInfo, at time.Time) (*snapshot.Snapshot, Summary, error) {
+	if info.IsDir() {
+		root, err := os.OpenRoot(path)
+		if err != nil {
+			return nil, Summary{}, err
+		}
+		defer func() { _ = root.Close() }()
+		return readFiles(func(visit visitor) error { return walkFolder(root, visit) })
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, Summary{}, err
+	}
+	defer f.Close()
+	if !info.Mode().IsRegular() { // a pipe, such as the shell's <(…)
+		return Read(f, filepath.Base(path), at)
+	}
+	in := bufio.NewReaderSize(f, sniffBytes)
+	switch format := formatOf(in); {
+	case format != notArchive:
+		return readArchive(format, io.NewSectionReader(f, 0, info.Size()))
+	case info.Size() > objectstream.MaxBytes:
+		return nil, Summary{}, objectstream.ErrTooLarge
+	}
+	return readText(in, filepath.Base(path), at)
+}
+
+// Read is [Open] for a stream.
+func Read(r io.Reader, name string, at time.Time) (*snapshot.Snapshot, Summary, error) {
+	in := bufio.NewReaderSize(r, sniffBytes)
+	format := formatOf(in)
+	if format == notArchive {
+		return readText(in, name, at)
+	}
+	data, err := readAll(in, maxPipedBytes) // an archive may have to be read twice
+	if err != nil {
+		return nil, Summary{}, fmt.Errorf("an archive from a pipe: %w; save it to a file", err)
+	}
+	return readArchive(format, io.NewSectionReader(bytes.NewReader(data), 0, int64(len(data))))
+}
+
+func readText(in io.Reader, name string, at time.Time) (*snapshot.Snapshot, Summary, error) {
+	data, err := io.ReadAll(io.LimitReader(in, maxPasteBytes+1))
+	switch {
+	case err != nil:
+		return nil, Summary{}, err
+	case len(bytes.TrimSpace(data)) == 0:
+		return nil, Summary{}, fmt.Errorf("%w: it is empty", ErrUnknown)
+	case len(data) <= maxPasteBytes:
+		return readPaste(data, name, at)
+	}
+	in = io.MultiReader(bytes.NewReader(data), in)
+	if start, _ := unwrap.Decode(data[:sniffBytes]); describe.Recognizes(start) && !objectStart().Match(start) {
+		return readDescribed(in, name, at)
+	}
+	return readUnaltered(in, name)
+}
+
+// readUnaltered reads objects, a log or a page as a program wrote them.
+func readUnaltered(in io.Reader, name string) (*snapshot.Snapshot, Summary, error) {
+	s, err := snapshot.Read(in, name)
+	switch {
+	case errors.Is(err, snapshot.ErrNoObjects):
+		return nil, Summary{}, fmt.Errorf("%w: %w", ErrUnknown, err)
+	case err == nil && s.Manifest().Tool == snapshot.ClusterInfoDump:
+		return s, Summary{Layout: snapshot.ClusterInfoDump}, nil
+	}
+	return s, Summary{}, err
+}
+
+func readArchive(format format, r *io.SectionReader) (*snapshot.Snapshot, Summary, error) {
+	walk := func(visit visitor) error { return walkArchive(format, io.NewSectionReader(r, 0, r.Size()), visit) }
+	s, summary, err := readFiles(walk)
+	var bundle *bundleError
+	switch {
+	case !errors.As(err, &bundle):
+	case format == tarGzip:
+		s, err = snapshot.ReadArchive(bufio.NewReader(r))
+	default:
+		s, err = repack(walk)
+	}
+	return s, summary, err
+}
+
+func readAll(r io.Reader, maxBytes int64) ([]byte, error) {
+	data, err := io.ReadAll(io.LimitReader(r, maxBytes+1))
+	if err == nil && int64(len(data)) > maxBytes {
+		return nil, fmt.Errorf("larger than %d MiB", maxBytes>>20)
+	}
+	return data, err
+}

@@ -1,0 +1,286 @@
+package dump
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/cli/internal/describe"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/fragment"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/mask"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/unwrap"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+)
+
+// paste is a text sorted by what its blocks hold.
+type paste struct {
+	name      string
+	objects   [][]byte
+	pods      []corev1.Pod // of objects
+	fragments fragment.Set
+	described []string
+	log       []byte
+	// lines are the other blocks that have a known message or row.
+	lines []string
+	// unknown are the first lines of the blocks that are neither prose nor anything above.
+	unknown []int
+}
+
+var (
+	objectStart = lazyregexp.New(`(?m)^[\s{\[-]*"?(?:apiVersion|kind|items)"?: ?[\w"'\[\n]`)
+	// manyObjects matches a list, and a text with several documents.
+	manyObjects = lazyregexp.New(`(?m)^[\s{]*"?items"?:|^---.*\n(?s:.*)^kind:(?s:.*)^kind:|^kind:(?s:.*)^kind:|^\}\s*^\{|^\{.*\n\{|\A\s*\[`)
+	htmlPage    = lazyregexp.New(`(?i)\A\s*(?:<!doctype|<html|<!-- saved|<\?xml|From: .*\n(?s:.*)MIME-Version: |MIME-Version: )`)
+)
+
+// readPaste reads a text that may have been copied from anywhere. One that is valid as it is stays unaltered.
+func readPaste(data []byte, name string, at time.Time) (*snapshot.Snapshot, Summary, error) {
+	s, summary, err := readUnaltered(bytes.NewReader(data), name)
+	text, notText := unwrap.Decode(data)
+	isPage := htmlPage().Match(text) || bytes.Contains(text, []byte(snapshot.PageLink))
+	isValid := err == nil && isWhole(s) && !unwrap.Misleading(text)
+	if notText != nil || isPage || isValid {
+		return s, summary, err
+	}
+	blocks := unwrap.Blocks(text)
+	if len(blocks) > maxPasteBlocks { // a log with blank lines, not a text that someone wrote
+		if describe.Recognizes(text) && err != nil {
+			return readDescribed(bytes.NewReader(data), name, at)
+		}
+		return s, summary, err
+	}
+	p := &paste{name: name}
+	p.sort(blocks)
+	rebuilt := len(p.lines)+len(p.described)+len(p.fragments.Pods)+len(p.fragments.Nodes) > 0
+	unwrapped := p.log
+	switch {
+	case rebuilt, len(p.objects) > 0 && len(p.log) > 0:
+		return p.build(at)
+	case len(p.objects) > 0:
+		unwrapped = bytes.Join(p.objects, []byte("---\n"))
+	case len(p.log) == 0 && len(p.fragments.Dropped) > 0:
+		return nil, Summary{}, errNothingDescribed(describe.Result{Set: &p.fragments})
+	case len(p.log) == 0 && errors.Is(err, snapshot.ErrNoBundleInPage) && bytes.Contains(text, []byte("<details")):
+		return nil, Summary{}, fmt.Errorf("%w: %w", ErrUnknown, snapshot.ErrNoObjects)
+	}
+	if len(unwrapped) > 0 && !isSameText(unwrapped, text) {
+		s, summary, err = readUnaltered(bytes.NewReader(unwrapped), name)
+		summary.Notes = p.notes()
+		for _, dropped := range p.fragments.Dropped[:min(len(p.fragments.Dropped), maxWarnings)] {
+			summary.Warnings = append(summary.Warnings, "skipped "+dropped)
+		}
+	}
+	return s, summary, err
+}
+
+// isSameText reports whether unwrapping has changed only blank lines, the margin and Windows line endings.
+func isSameText(unwrapped, text []byte) bool {
+	return !unwrap.Misleading(text) && !bytes.Contains(text, []byte("\u00a0")) && slices.EqualFunc(bytes.Fields(unwrapped), bytes.Fields(text), bytes.Equal)
+}
+
+// isWhole reports whether a snapshot has objects, all of which were read, and no pod that lacks its name or spec.
+func isWhole(s *snapshot.Snapshot) bool {
+	if _, isLog := s.OnlyLog(); isLog || len(s.Unreadable()) > 0 {
+		return false
+	}
+	pods, _ := s.Pods()
+	return !slices.ContainsFunc(pods, func(p corev1.Pod) bool { return p.Name == "" || fragment.LacksContainers(&p) })
+}
+
+// sort takes objects and their fragments block by block. Describe output and logs can have lines that look like prose, so the other
+// blocks between two wrappers stay together.
+func (p *paste) sort(blocks []unwrap.Block) {
+	var run []unwrap.Block
+	inMessage := false
+	for _, b := range blocks {
+		if inMessage = inMessage && b.Continues && fragment.ContinuesMessage(b.Text); inMessage {
+			p.lines = append(p.lines, string(b.Text))
+			continue
+		}
+		taken := !b.Prose && p.takeYAML(b)
+		if taken || !b.Continues {
+			p.takeText(run)
+			run = nil
+		}
+		if !taken {
+			run = append(run, b)
+		}
+		if !taken && fragment.HasLines(string(b.Text)) && !snapshot.IsLog(b.Text) {
+			p.lines, inMessage = append(p.lines, string(b.Text)), true
+		}
+	}
+	p.takeText(run)
+}
+
+func (p *paste) takeYAML(b unwrap.Block) bool {
+	isObject := unwrap.FindNear(objectStart(), b.Text, "apiVersion", "kind", "items") != nil
+	var s *snapshot.Snapshot
+	if isObject {
+		var err error
+		if s, err = snapshot.Read(bytes.NewReader(b.Text), p.name); err == nil && isWhole(s) {
+			pods, _ := s.Pods()
+			p.objects, p.pods = append(p.objects, b.Text), append(p.pods, pods...)
+			return true
+		}
+	}
+	if describe.Recognizes(b.Text) {
+		return false
+	}
+	if fragment.IsYAML(string(b.Text)) && !manyObjects().Match(b.Text) {
+		err := p.fragments.AddYAML(string(b.Text), snapshot.CheckQuantities)
+		if err == nil {
+			return true
+		}
+		if !isObject && !snapshot.IsLog(b.Text) {
+			p.fragments.Drop("the YAML or JSON at line %d: %s", b.Line, mask.Text(err.Error()))
+			return true
+		}
+	}
+	if isObject = isObject && !snapshot.IsLog(b.Text); isObject { // their reader names what is wrong with them
+		p.objects = append(p.objects, b.Text)
+	}
+	return isObject
+}
+
+func (p *paste) takeText(run []unwrap.Block) {
+	isOther := func(b unwrap.Block) bool { return b.Prose && !snapshot.IsLog(b.Text) && !describe.Recognizes(b.Text) }
+	for len(run) > 0 && isOther(run[0]) {
+		run = run[1:]
+	}
+	for len(run) > 0 && isOther(run[len(run)-1]) {
+		run = run[:len(run)-1]
+	}
+	var text, withoutLogs []byte
+	for _, b := range run {
+		text = append(text, b.Text...)
+		if !snapshot.IsLog(b.Text) || describe.Recognizes(b.Text) {
+			withoutLogs = append(withoutLogs, b.Text...)
+		}
+	}
+	switch {
+	case describe.Recognizes(text):
+		p.described = append(p.described, string(withoutLogs))
+		for _, b := range run {
+			if snapshot.IsLog(b.Text) && !describe.Recognizes(b.Text) {
+				p.log = append(p.log, b.Text...)
+			}
+		}
+	case snapshot.IsLog(text):
+		p.log = append(p.log, text...)
+	case fragment.HasLines(string(text)):
+	case slices.ContainsFunc(run, func(b unwrap.Block) bool { return !b.Prose && !isMarkdown().Match(b.Text) }):
+		p.unknown = append(p.unknown, run[0].Line)
+	}
+}
+
+// isMarkdown matches headings and lists.
+var isMarkdown = lazyregexp.New(`\A(?:[#*-].*\n+)+\z`)
+
+func (p *paste) notes() []string {
+	if len(p.unknown) == 0 {
+		return nil
+	}
+	lines := strings.ReplaceAll(strings.Trim(fmt.Sprint(p.unknown[:min(len(p.unknown), maxWarnings)]), "[]"), " ", ", ")
+	if more := len(p.unknown) - maxWarnings; more > 0 {
+		lines += fmt.Sprintf(" and %d more", more)
+	}
+	return []string{"skipped the text at line " + lines + ": not an object, kubectl describe output, or a kubelet or kernel log"}
+}
+
+func (p *paste) build(at time.Time) (*snapshot.Snapshot, Summary, error) {
+	r := newReading()
+	r.summary.Layout, r.summary.Notes = snapshot.PastedText, p.notes()
+	if len(p.described) > 0 && len(p.objects)+len(p.log)+len(p.fragments.Pods)+len(p.fragments.Nodes) == 0 {
+		r.summary.Layout = describeLayout
+	}
+	found := describe.Parse(&p.fragments, at, p.described...)
+	if found.Err != nil {
+		return nil, Summary{}, found.Err
+	}
+	if !slices.ContainsFunc(slices.Concat(p.pods, found.Pods), showsStatus) {
+		p.fragments.AddLines(strings.Join(p.lines, ""))
+	}
+	p.dropLooseResources()
+	if len(p.objects)+len(p.log)+len(found.Pods)+len(found.Nodes) == 0 {
+		return nil, Summary{}, errNothingDescribed(found)
+	}
+	for _, text := range p.objects {
+		added, err := r.builder.AddObjects(bytes.NewReader(text), p.name, "")
+		if errors.Is(err, snapshot.ErrNoObjects) {
+			r.warn("an object", err)
+		} else if err != nil {
+			return nil, Summary{}, err
+		}
+		for kind := range added.Kept {
+			r.listed[kind] = true
+		}
+	}
+	// Whole objects have all that their description has.
+	found.Pods = slices.DeleteFunc(found.Pods, func(described corev1.Pod) bool {
+		return slices.ContainsFunc(p.pods, func(o corev1.Pod) bool {
+			return o.Name == described.Name && o.Namespace == described.Namespace && o.Status.Phase != ""
+		})
+	})
+	if err := r.addFragments(found, p.name); err != nil {
+		return nil, Summary{}, err
+	}
+	r.builder.Incomplete("only the objects in this "+r.summary.Layout+" are known", snapshot.NamespacedKinds()...)
+	if len(p.log) > 0 {
+		if err := p.addLog(r); err != nil {
+			return nil, Summary{}, err
+		}
+	}
+	return r.build()
+}
+
+func showsStatus(pod corev1.Pod) bool {
+	return len(pod.Status.ContainerStatuses)+len(pod.Status.InitContainerStatuses)+len(pod.Status.Conditions) > 0 || pod.Status.Reason != ""
+}
+
+// dropLooseResources leaves out requests and limits that belong to nothing, if the text has more to answer from.
+func (p *paste) dropLooseResources() {
+	isLoose := func(pod corev1.Pod) bool {
+		c := pod.Spec.Containers[0]
+		onlyResources := len(pod.Spec.Containers) == 1 && fragment.IsUnknown(c.Name) && len(c.Env)+len(c.Args)+len(c.Command) == 0
+		hasEvents := slices.ContainsFunc(p.fragments.Events, func(e corev1.Event) bool { return e.InvolvedObject.Name == pod.Name })
+		return onlyResources && snapshot.HasOnlySpec(&pod) && !hasEvents
+	}
+	rest := slices.DeleteFunc(slices.Clone(p.fragments.Pods), isLoose)
+	if len(rest) < len(p.fragments.Pods) && len(rest)+len(p.pods)+len(p.log) > 0 {
+		p.fragments.Pods = rest
+		p.fragments.Drop("requests and limits without a container: nothing shows which container had them, or when")
+	}
+}
+
+// addLog takes a log without a host name for that of a pod's node only if it mentions the pod or one of its containers.
+func (p *paste) addLog(r *reading) error {
+	mentions := func(id string) bool {
+		const shortest = 12
+		return len(id) >= shortest && (bytes.Contains(p.log, []byte(id)) || bytes.Contains(p.log, []byte(strings.ReplaceAll(id, "-", "_"))))
+	}
+	pods, podsNode := slices.Concat(p.pods, p.fragments.Pods), ""
+	for i := range pods {
+		ids := []string{string(pods[i].UID)}
+		for _, status := range pods[i].Status.ContainerStatuses {
+			_, id, _ := strings.Cut(status.ContainerID, "://")
+			ids = append(ids, id)
+		}
+		if slices.ContainsFunc(ids, mentions) {
+			podsNode = pods[i].Spec.NodeName
+		}
+	}
+	const otherNode = "<unknown-host>"
+	node, err := r.builder.AddLog(p.log, cmp.Or(podsNode, otherNode))
+	r.nodeFiles++
+	if len(pods) > 0 && !slices.ContainsFunc(pods, func(pod corev1.Pod) bool { return pod.Spec.NodeName == node }) {
+		r.summary.Notes = append(r.summary.Notes, "nothing shows that the log is from the node of a pod; explain node or scan answers from it")
+	}
+	return err
+}

@@ -1,0 +1,93 @@
+package fragment
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/unwrap"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
+)
+
+// figuresLine starts a further line of an eviction message that someone has broken at its sentences.
+const (
+	figuresLine    = `[ \t]*(?:Threshold|[Aa]vailable:|(?:Container|Pod) \S+ was using )`
+	furtherFigures = `(?:\n` + figuresLine + `.*){0,64}`
+)
+
+var startsWithFigures = lazyregexp.New(`\A` + figuresLine)
+
+// ContinuesMessage reports whether a text can be the rest of a message that [HasLines] found.
+func ContinuesMessage(text []byte) bool { return startsWithFigures().Match(text) }
+
+// messages are those of the kubelet and the scheduler that imply their reason. People quote them alone.
+var messages = []struct {
+	pattern lazyregexp.Regexp
+	reason  string
+	hints   []string
+}{
+	{lazyregexp.New(`The node was low on resource: (?:[a-z-]+\.|memory|ephemeral-storage|inodes|pids).*` + furtherFigures + `|(?:Pod ephemeral local storage usage|Usage of EmptyDir volume "[^"]+") exceeds the .*`), "Evicted", []string{"low on resource", "exceeds the"}},
+	{lazyregexp.New(`SMT Alignment Error: .*`), "SMTAlignmentError", []string{"SMT"}},
+	{lazyregexp.New(`Resources cannot be allocated with Topology locality`), "TopologyAffinityError", []string{"Topology"}},
+	{lazyregexp.New(`Node didn't have enough resource: (\S+), requested: .*`), "OutOf$1", []string{"enough resource"}},
+	{lazyregexp.New(`\b0/[0-9]+ nodes are available: .*`), "FailedScheduling", []string{"nodes are available"}},
+}
+
+// killedRow is a row of kubectl get pods.
+var killedRow = lazyregexp.New(`(?m)^[ \t]*(?:([a-z0-9-]+)[ \t]+)?([a-z0-9][a-z0-9.-]*)[ \t]+[0-9]+/[0-9]+[ \t]+OOMKilled[ \t]+([0-9]{1,9})\b`)
+
+// HasLines reports whether [Set.AddLines] finds anything in a text.
+func HasLines(text string) bool {
+	data := []byte(text)
+	for _, m := range messages {
+		if unwrap.FindNear(m.pattern(), data, m.hints...) != nil {
+			return true
+		}
+	}
+	return unwrap.FindNear(killedRow(), data, "OOMKilled ", "OOMKilled\t") != nil
+}
+
+// AddLines adds what single lines say: a row of kubectl get pods with the status OOMKilled, or else a message without its event.
+// It is for a text that shows no other status, because such a line usually repeats one.
+func (s *Set) AddLines(text string) {
+	rows := killedRow().FindAllStringSubmatch(text, maxParts+1)
+	if len(rows) > maxParts {
+		rows = rows[:maxParts]
+		s.Drop("the rows of kubectl get pods after the first %d that say OOMKilled: pass the output of kubectl get pods -o json", maxParts)
+	}
+	for _, row := range rows {
+		restarts, _ := strconv.ParseInt(row[3], 10, 32) // nine digits fit
+		s.addKill(row[1], row[2], int32(restarts))
+	}
+	if len(rows) > 0 {
+		return
+	}
+	for _, m := range messages {
+		if at := m.pattern().FindStringSubmatchIndex(text); at != nil {
+			message := strings.Join(strings.Fields(text[at[0]:at[1]]), " ")
+			event := corev1.Event{Reason: string(m.pattern().ExpandString(nil, m.reason, text, at)), Message: strings.TrimRight(message, "*`\"' ")}
+			s.AddPod(podOfEvents(metav1.ObjectMeta{}, []corev1.Event{event}), nil)
+		}
+	}
+}
+
+// addKill does not show which container was killed, so the status is that of an unknown one. kubectl get -w has many rows for a pod.
+func (s *Set) addKill(namespace, name string, restarts int32) {
+	i := slices.IndexFunc(s.Pods, func(p corev1.Pod) bool { return p.Name == name })
+	if i < 0 {
+		i = len(s.Pods)
+		s.AddPod(podOfEvents(metav1.ObjectMeta{Namespace: namespace, Name: name}, nil), nil)
+	}
+	pod := &s.Pods[i]
+	if !slices.ContainsFunc(pod.Spec.Containers, func(c corev1.Container) bool { return c.Name == Unknown }) {
+		AddUnseenContainer(pod, Unknown)
+	}
+	end := &corev1.ContainerStateTerminated{Reason: "OOMKilled"}
+	CompleteEnd(pod, Unknown, end, false)
+	pod.Spec.NodeName = cmp.Or(pod.Spec.NodeName, Unknown)
+	pod.Status.ContainerStatuses = []corev1.ContainerStatus{{Name: Unknown, RestartCount: restarts, State: corev1.ContainerState{Terminated: end}}}
+}

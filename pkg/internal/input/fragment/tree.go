@@ -1,0 +1,308 @@
+package fragment
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"maps"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/intake"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
+)
+
+type object = map[string]any
+
+// maxParts bounds the containers and events of one fragment.
+const maxParts = 500
+
+// parts are what was found anywhere in one fragment.
+type parts struct {
+	meta     metav1.ObjectMeta
+	kind     string
+	nodeName string
+	status   corev1.PodStatus
+	events   []corev1.Event
+	// containers and statuses are keyed by the field that held them, or by "" if the fragment began inside it.
+	containers, statuses map[string][]object
+	count                int
+	err                  error
+}
+
+// AddYAML adds the pod or the events that a part of a YAML or JSON object describes. checkQuantities rejects what is too costly to parse.
+func (s *Set) AddYAML(text string, checkQuantities func(json []byte) error) error {
+	tree, elided, err := parseLoosely(text)
+	if err != nil {
+		return err
+	}
+	data, err := json.Marshal(tree)
+	if err == nil {
+		err = checkQuantities(data)
+	}
+	if err == nil {
+		data, err = intake.JSON(data)
+	}
+	if err != nil {
+		return err
+	}
+	if err := json.Unmarshal(data, &tree); err != nil {
+		return err
+	}
+	p := &parts{containers: map[string][]object{}, statuses: map[string][]object{}}
+	p.find("", tree)
+	hasPod := len(p.containers)+len(p.statuses) > 0 || p.status.Reason != "" || len(p.status.Conditions) > 0
+	switch {
+	case p.err != nil:
+		return p.err
+	case p.count > maxParts:
+		return errors.New("too many containers or events")
+	case hasPod:
+		s.addParts(p, elided)
+	case len(p.events) == 0:
+		return errors.New("it has no container, status or event")
+	}
+	s.AddEvents(p.events)
+	return p.err
+}
+
+func has(o object, keys ...string) bool {
+	return slices.ContainsFunc(keys, func(key string) bool { return o[key] != nil })
+}
+
+func (p *parts) decode(value, into any) {
+	data, err := json.Marshal(value)
+	if err == nil {
+		err = json.Unmarshal(data, into)
+	}
+	p.err = cmp.Or(p.err, err)
+}
+
+// find recognizes a value by its keys, because the key that held it may have been cut off.
+func (p *parts) find(key string, value any) {
+	if list, isList := value.([]any); isList {
+		for _, item := range list {
+			p.find(key, item)
+		}
+	}
+	o, isObject := value.(object)
+	if !isObject || p.take(key, o) {
+		return
+	}
+	if kind, isText := o["kind"].(string); isText && p.kind == "" && has(o, "metadata", "spec", "status") {
+		p.kind = kind
+	}
+	if name, isText := o["nodeName"].(string); isText {
+		p.nodeName = name
+	}
+	if has(o, "phase", "qosClass", "containerStatuses") || isPodReason(o) {
+		own := object{}
+		for _, field := range []string{"phase", "reason", "message", "conditions", "startTime", "qosClass"} {
+			own[field] = o[field]
+		}
+		p.decode(own, &p.status)
+	}
+	for _, child := range slices.Sorted(maps.Keys(o)) {
+		p.find(child, o[child])
+	}
+}
+
+// isPodReason reports whether a reason and a message are those of a pod's status.
+func isPodReason(o object) bool {
+	reason, _ := o["reason"].(string)
+	return has(o, "message") && (reason == "Evicted" || slices.Contains(rejections, reason))
+}
+
+var (
+	endReasons  = []string{"OOMKilled", "Error", "Completed", "StartError", "ContainerCannotRun"}
+	otherLimits = lazyregexp.New(`^(?:LimitRange|ResourceQuota|NodePool|Provisioner|NodeClaim|PersistentVolumeClaim|VerticalPodAutoscaler)$`)
+)
+
+// take records an object that is a container, its status or an event, and reports whether its fields need no search.
+func (p *parts) take(key string, o object) bool {
+	list := ""
+	if slices.Contains([]string{"containers", "initContainers", "containerStatuses", "initContainerStatuses"}, key) {
+		list = key
+	}
+	reason, _ := o["reason"].(string)
+	kind, _ := o["kind"].(string)
+	switch {
+	case otherLimits().MatchString(kind), key == "managedFields", key == "volumeClaimTemplates":
+	case key == "metadata":
+		if p.meta.Name == "" {
+			p.decode(object{"name": o["name"], "namespace": o["namespace"], "uid": o["uid"], "labels": o["labels"], "ownerReferences": o["ownerReferences"]}, &p.meta)
+		}
+	case reason != "" && (has(o, "involvedObject", "count", "source") || o["type"] == corev1.EventTypeWarning):
+		p.events = append(p.events, corev1.Event{})
+		p.decode(o, &p.events[len(p.events)-1])
+	case o["type"] == string(corev1.PodScheduled):
+		if len(p.status.Conditions) == 0 {
+			p.decode([]any{o}, &p.status.Conditions)
+		}
+	case isObject(o["lastState"]) || isObject(o["state"]):
+		p.statuses[list] = append(p.statuses[list], withCutEnd(o))
+		for _, spec := range []string{"containers", "spec"} { // lines were left out between the spec and the status
+			p.find(spec, o[spec])
+			if before, _ := o[cutKey].(object); before != nil {
+				p.find(spec, before[spec])
+			}
+		}
+	case isObject(o["terminated"]) || isObject(o["waiting"]):
+		p.statuses[list] = append(p.statuses[list], object{stateField(key, o): o})
+	case has(o, "exitCode") || slices.Contains(endReasons, reason):
+		p.statuses[list] = append(p.statuses[list], object{"lastState": object{"terminated": o}})
+	case list != "" || hasAmounts(o["resources"]):
+		p.containers[list] = append(p.containers[list], o)
+	case hasAmounts(o) && !has(o, "disruption", "template"): // the limits of a NodePool have the same form
+		p.containers[list] = append(p.containers[list], object{"resources": o})
+	default:
+		return false
+	}
+	p.count++
+	return true
+}
+
+func isObject(value any) bool {
+	_, is := value.(object)
+	return is
+}
+
+// stateField is where a state belongs whose key was cut off. A termination may be an earlier one.
+func stateField(key string, state object) string {
+	if key == "state" || !has(state, "terminated") {
+		return "state"
+	}
+	return "lastState"
+}
+
+// withCutEnd restores lastState in a status that begins inside it. kubectl prints it before state.
+func withCutEnd(status object) object {
+	cut, _ := status[cutKey].(object)
+	if inner, nested := cut[cutKey].(object); nested {
+		cut = object{"terminated": inner}
+	} else if has(cut, "reason") {
+		cut = object{"terminated": cut}
+	}
+	if has(cut, "terminated") && !has(status, "lastState") {
+		status["lastState"] = cut
+	}
+	return status
+}
+
+func hasAmounts(value any) bool {
+	resources, _ := value.(object)
+	limits, _ := resources["limits"].(object)
+	requests, _ := resources["requests"].(object)
+	return has(limits, "cpu", "memory") || has(requests, "cpu", "memory")
+}
+
+// addParts adds one pod, or one for each container if nothing shows that they share a pod, as in the values of a chart.
+func (s *Set) addParts(p *parts, elided bool) {
+	if loose := p.containers[""]; len(loose) > 1 && len(p.statuses) == 0 && !has(loose[0], "image") {
+		for _, c := range loose {
+			one := &parts{containers: map[string][]object{"": {c}}}
+			s.addParts(one, elided)
+			p.err = cmp.Or(p.err, one.err)
+		}
+		return
+	}
+	pod := corev1.Pod{ObjectMeta: p.meta, Status: p.status, Spec: corev1.PodSpec{NodeName: p.nodeName}}
+	if whole := p.kind == "Pod" && !elided && len(p.containers["containers"]) > 0; !whole {
+		MarkUnseen(&pod.ObjectMeta, OtherContainers, Scheduling)
+	}
+	if p.kind != "" && p.kind != "Pod" && pod.Name != "" { // a workload's template
+		pod.OwnerReferences = []metav1.OwnerReference{{Kind: p.kind, Name: pod.Name, Controller: ptr.To(true)}}
+	}
+	if len(pod.OwnerReferences) == 0 {
+		MarkUnseen(&pod.ObjectMeta, Owner)
+	}
+	var names Names
+	pod.Spec.InitContainers = p.specs(&pod, p.containers["initContainers"], &names, elided)
+	pod.Spec.Containers = p.specs(&pod, slices.Concat(p.containers["containers"], p.containers[""]), &names, elided)
+	pod.Status.InitContainerStatuses = s.statuses(p, &pod, &pod.Spec.InitContainers, p.statuses["initContainerStatuses"], &names)
+	pod.Status.ContainerStatuses = s.statuses(p, &pod, &pod.Spec.Containers, slices.Concat(p.statuses["containerStatuses"], p.statuses[""]), &names)
+	if len(pod.Spec.Containers) == 0 {
+		AddUnseenContainer(&pod, names.Or(""))
+	}
+	unschedulable := slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
+		return c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse
+	})
+	switch {
+	case unschedulable:
+		pod.Status.Phase = corev1.PodPending
+	case pod.Status.Reason != "" && pod.Status.Phase == "":
+		pod.Status.Phase, pod.Spec.NodeName = corev1.PodFailed, cmp.Or(pod.Spec.NodeName, Unknown)
+	case len(p.statuses) > 0 || pod.Status.Phase != "":
+		pod.Spec.NodeName = cmp.Or(pod.Spec.NodeName, Unknown)
+	}
+	if p.err == nil {
+		s.AddPod(pod, nil)
+	}
+}
+
+func (p *parts) specs(pod *corev1.Pod, found []object, names *Names, elided bool) []corev1.Container {
+	containers := make([]corev1.Container, len(found))
+	for i, o := range found {
+		c := &containers[i]
+		own := object{"resources": o["resources"]}
+		if _, isContainer := o["image"].(string); isContainer || !has(o, "image") { // a chart's image is a mapping, and its other keys are its own
+			own = o
+		}
+		if _, isList := own["env"].([]any); !isList {
+			delete(own, "env")
+		}
+		p.decode(own, c)
+		c.Name = names.Or(c.Name)
+		// Both lists are seen if resources is, unless the text may end within it.
+		shown := has(o, "resources") && !elided
+		if !c.Resources.Limits.Memory().IsZero() || (shown && has(o, "name")) {
+			if len(c.Resources.Requests) == 0 && !shown {
+				MarkUnseen(&pod.ObjectMeta, Requests(c.Name))
+			}
+		} else {
+			MarkUnseen(&pod.ObjectMeta, Limits(c.Name), Requests(c.Name))
+		}
+		if elided || p.kind == "" {
+			MarkUnseen(&pod.ObjectMeta, Settings(c.Name))
+		}
+	}
+	return containers
+}
+
+// statuses decodes those of one list, and adds the containers that only they show.
+func (s *Set) statuses(p *parts, pod *corev1.Pod, specs *[]corev1.Container, found []object, names *Names) []corev1.ContainerStatus {
+	statuses := make([]corev1.ContainerStatus, len(found))
+	for i, o := range found {
+		status := &statuses[i]
+		p.decode(o, status)
+		if status.Name == "" && len(found) == 1 && len(*specs) == 1 {
+			status.Name = (*specs)[0].Name
+		}
+		status.Name = names.Or(status.Name)
+		if !has(o, "restartCount") {
+			MarkUnseen(&pod.ObjectMeta, Restarts(status.Name))
+		}
+		for field, state := range map[string]*corev1.ContainerState{"state": &status.State, "lastState": &status.LastTerminationState} {
+			raw, _ := o[field].(object)
+			end, _ := raw["terminated"].(object)
+			if state.Terminated != nil && !CompleteEnd(pod, status.Name, state.Terminated, has(end, "exitCode")) {
+				state.Terminated = nil
+				s.Drop("a termination: its reason or exit code is cut off")
+			}
+		}
+		if slices.ContainsFunc(*specs, func(c corev1.Container) bool { return c.Name == status.Name }) {
+			continue
+		}
+		spec := corev1.Container{Name: status.Name, Image: status.Image}
+		if MarkUnseen(&pod.ObjectMeta, Settings(spec.Name)); status.Resources != nil { // what the kubelet has applied
+			spec.Resources = *status.Resources
+		} else {
+			MarkUnseen(&pod.ObjectMeta, Limits(spec.Name), Requests(spec.Name))
+		}
+		*specs = append(*specs, spec)
+	}
+	return statuses
+}

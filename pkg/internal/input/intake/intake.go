@@ -1,0 +1,235 @@
+// Package intake is the boundary that every API object passes before a rule sees it, whether it comes from a cluster, from --from or
+// from -f. It works on JSON, so it covers every field of every kind.
+package intake
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/resource"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/mask"
+)
+
+// JSON masks the credentials in an object or a list, and writes its quantities and times as the API server stores them. It fails for a name
+// that a printed command would take for a flag. It never changes data, and returns it if nothing needs a change. Invalid JSON is left
+// to the decoder.
+func JSON(data []byte) ([]byte, error) {
+	var invalid error
+	masked := masking(data)
+	out := rewriteStrings(data, func(at field, value []byte) (string, bool) {
+		if invalid == nil && at.hasFlagLikeName(value) {
+			invalid = fmt.Errorf(`%.40s %.80q is invalid: a name cannot begin with "-"`, strings.Trim(fmt.Sprintf("%+q", at.key), `"`), mask.Text(string(value)))
+		}
+		if at.holdsQuantity() {
+			if stored, changed := storedQuantity(value); changed {
+				return stored, true
+			}
+		}
+		if stored, changed := storedTime(at, value); changed {
+			return stored, true
+		}
+		if string(at.parent) == "annotations" && isOption(value) {
+			return mask.Masked, true // the API server accepts it, and fixes name Helm releases and machines by annotations
+		}
+		return masked(at, value)
+	})
+	return out, invalid
+}
+
+// Mask only masks the strings of any JSON.
+func Mask(data []byte) []byte { return rewriteStrings(data, masking(data)) }
+
+// masking replaces the free text of a NodeClass by its digest. Masking would make two texts that differ in a credential equal.
+func masking(data []byte) func(at field, value []byte) (string, bool) {
+	hasClass := bytes.Contains(data, []byte(`NodeClass"`))
+	return func(at field, value []byte) (string, bool) {
+		isUserData := string(at.parent) == "spec" && string(at.key) == "userData"
+		if isUserData || (hasClass && at.isPrivateInClass()) {
+			digest := mask.Digest(string(value))
+			return digest, digest != string(value)
+		}
+		return maskedText(at, value)
+	}
+}
+
+func maskedText(at field, value []byte) (string, bool) {
+	if maxBytes := at.messageLimit(); maxBytes > 0 {
+		text := mask.Message(string(value), maxBytes)
+		return text, text != string(value)
+	}
+	if mask.Needless(value) {
+		return "", false
+	}
+	text := mask.Text(string(value))
+	return text, text != string(value)
+}
+
+func looksLikeFlag(value []byte) bool { return len(value) > 0 && value[0] == '-' }
+
+// isOption is true for -x and --x, but not for a dash alone or a negative number.
+func isOption(value []byte) bool { return looksLikeFlag(value) && len(value) > 1 && !isDigit(value[1]) }
+
+func isDigit(c byte) bool { return '0' <= c && c <= '9' }
+
+// field is the place of a string: its key, and the key of the object that holds it. Arrays are transparent.
+type field struct{ parent, key []byte }
+
+func (f field) hasFlagLikeName(value []byte) bool {
+	if looksLikeFlag(value) && f.holdsName() {
+		return true
+	}
+	return looksLikeFlag(f.key) && f.isLabel()
+}
+
+// holdsName reports whether the field identifies an object, a container, a node, a label or a taint. None of these can begin with a
+// dash. A reference to a Secret, a ConfigMap or a claim can, as when a template's prefix is empty, and its pod must stay explainable.
+func (f field) holdsName() bool {
+	key := string(f.key)
+	switch string(f.parent) {
+	case "annotations", "volumeAttributes", "options":
+		return false
+	case "metadata", "ownerReferences", "involvedObject", "related", "claimRef", "scaleTargetRef", "nodeClassRef":
+		return slices.Contains([]string{"name", "namespace", "generateName", "kind", "apiVersion"}, key)
+	case "containers", "initContainers", "ephemeralContainers", "containerStatuses", "initContainerStatuses", "ephemeralContainerStatuses":
+		return key == "name"
+	case "taints", "startupTaints", "tolerations":
+		return key == "key"
+	case "source":
+		return key == "host"
+	}
+	return f.isLabel() || slices.Contains([]string{"nodeName", "nominatedNodeName", "reportingInstance"}, key)
+}
+
+// messageLimit is the length to which a field of free text is cut, and 0 for other fields.
+func (f field) messageLimit() int {
+	switch {
+	case string(f.key) != "message" && string(f.key) != "note":
+		return 0
+	case string(f.parent) == "terminated":
+		return mask.MaxTerminationBytes
+	}
+	return mask.MaxMessageBytes
+}
+
+// isPrivateInClass is true for the values of tags, and for the account in a selector term.
+func (f field) isPrivateInClass() bool {
+	isAccount := string(f.key) == "owner" || string(f.key) == "ownerID"
+	return string(f.parent) == "tags" || (isAccount && bytes.HasSuffix(f.parent, []byte("SelectorTerms")))
+}
+
+func (f field) isLabel() bool {
+	return string(f.parent) == "labels" || string(f.parent) == "matchLabels" || string(f.parent) == "nodeSelector"
+}
+
+func (f field) holdsQuantity() bool {
+	switch string(f.parent) {
+	case "requests", "limits", "overhead", "capacity", "allocatable", "allocatedResources", "hard", "used", "max", "min", "default", "defaultRequest":
+		return true
+	}
+	return string(f.key) == "sizeLimit"
+}
+
+func (f field) holdsTime() bool {
+	return bytes.HasSuffix(f.key, []byte("Time")) || bytes.HasSuffix(f.key, []byte("Timestamp")) || bytes.HasSuffix(f.key, []byte("edAt"))
+}
+
+// storedQuantity is the form in which the kubelet receives a quantity, if that behaves differently: the API server rounds up to
+// thousandths, and the Memory Manager can use 1536Mi but not 1.5Gi, which parses as a decimal.
+func storedQuantity(value []byte) (string, bool) {
+	const longest = 32
+	fractional := bytes.IndexByte(value, '.') >= 0 || bytes.HasSuffix(value, []byte("000m"))
+	if !fractional || len(value) > longest || bytes.ContainsAny(value, "eE") { // an exponent can take for ever
+		return "", false
+	}
+	q, err := resource.ParseQuantity(string(value))
+	if err != nil {
+		return "", false
+	}
+	_, wasInteger := q.AsInt64()
+	exact := q.RoundUp(resource.Milli)
+	stored, err := resource.ParseQuantity(q.String())
+	_, isInteger := stored.AsInt64()
+	becameInteger := isInteger && !wasInteger
+	return q.String(), err == nil && (!exact || becameInteger)
+}
+
+// storedTime is RFC 3339 for a timestamp that a YAML library has written again, with a space before the time.
+func storedTime(at field, value []byte) (string, bool) {
+	const dateLength = len(time.DateOnly)
+	if len(value) <= len(time.DateTime) || value[dateLength] != ' ' || !at.holdsTime() {
+		return "", false
+	}
+	stored := string(value[:dateLength]) + "T" + strings.ReplaceAll(string(value[dateLength:]), " ", "")
+	_, err := time.Parse(time.RFC3339, stored)
+	return stored, err == nil
+}
+
+// maxDepth is that of encoding/json, which rejects anything deeper.
+const maxDepth = 10_000
+
+// rewriteStrings replaces the string values for which rewrite returns true.
+func rewriteStrings(data []byte, rewrite func(at field, value []byte) (string, bool)) []byte {
+	var out []byte
+	var at field
+	outer := make([]field, 0, 16)
+	copied := 0
+	for i := 0; i < len(data) && len(outer) <= maxDepth; i++ {
+		switch data[i] {
+		case '{':
+			outer, at = append(outer, at), field{parent: at.key}
+		case '}':
+			if n := len(outer); n > 0 {
+				at, outer = outer[n-1], outer[:n-1]
+			}
+		case '"':
+			start := i
+			var value []byte
+			if value, i = stringAt(data, start); isKey(data, i+1) {
+				at.key = value
+			} else if text, changed := rewrite(at, value); changed {
+				quoted, _ := json.Marshal(text) // a string always has a JSON form
+				out, copied = append(append(out, data[copied:start]...), quoted...), i+1
+			}
+		}
+	}
+	if out == nil {
+		return data
+	}
+	return append(out, data[copied:]...)
+}
+
+// stringAt decodes the string that begins at a quotation mark, and returns the index of its closing one. A broken string is empty.
+func stringAt(data []byte, start int) (value []byte, end int) {
+	escaped := false
+	for end = start + 1; end < len(data) && data[end] != '"'; end++ {
+		if data[end] == '\\' {
+			escaped = true
+			end++
+		}
+	}
+	switch {
+	case end >= len(data):
+		return nil, len(data) - 1
+	case !escaped:
+		return data[start+1 : end], end
+	}
+	var text string
+	if json.Unmarshal(data[start:end+1], &text) != nil {
+		return nil, end
+	}
+	return []byte(text), end
+}
+
+func isKey(data []byte, after int) bool {
+	for _, c := range data[after:] {
+		if strings.IndexByte(" \t\r\n", c) < 0 {
+			return c == ':'
+		}
+	}
+	return false
+}

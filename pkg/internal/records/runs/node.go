@@ -1,0 +1,271 @@
+package runs
+
+import (
+	"cmp"
+	"maps"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+	"testing/fstest"
+	"time"
+
+	"github.com/noderes/kubectl-noderes/pkg/cgroup"
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/program"
+)
+
+const cgroupRoot = "sys/fs/cgroup"
+
+// NodeSample is one reading of some pods on a node.
+type NodeSample struct {
+	Node   string
+	Uptime time.Duration
+	// Pods are the UIDs that were asked for, as their cgroups have them.
+	Pods []string
+	// Files are by their path on the node. Those of a cgroup or process that has just ended are absent or empty.
+	Files map[string][]byte
+}
+
+// Seen is what a sample showed, which decides what the next one has to search for.
+type Seen struct {
+	// Unlocated: a pod has no cgroup.
+	Unlocated bool
+	// NewProgram: a container has started, or a process has executed another program.
+	NewProgram bool
+	// Tasks counts the processes and threads of all containers.
+	Tasks uint64
+	// Youngest is for how long the newest running container has been recorded.
+	Youngest time.Duration
+}
+
+type nodeState struct {
+	uptime time.Duration
+	pods   []string
+}
+
+// podState is a pod's cgroup, which outlives those of its containers.
+type podState struct {
+	current, peak, ooms uint64
+	read                bool
+}
+
+func readPod(g cgroup.Group) podState {
+	current, errCurrent := g.MemoryCurrent()
+	peak, errPeak := g.MemoryPeak()
+	events, _ := g.MemoryEvents()
+	ooms, _ := events.OOM()
+	return podState{current, peak, ooms, errCurrent == nil && errPeak == nil && peak <= maxAmount}
+}
+
+// containerGroup is a container's cgroup, and the UID of its pod.
+type containerGroup struct {
+	cgroup.Group
+	pod string
+}
+
+// groups finds the cgroups in a sample: the pods by UID, and their containers by ID.
+func (s NodeSample) groups() (map[string]podState, map[string]containerGroup) {
+	files := fstest.MapFS{}
+	for name, data := range s.Files {
+		files[name] = &fstest.MapFile{Data: data}
+	}
+	pods, containers := map[string]podState{}, map[string]containerGroup{}
+	for name := range s.Files {
+		folder, isGroup := strings.CutPrefix(path.Dir(name), cgroupRoot)
+		if !isGroup || path.Base(name) != "memory.current" {
+			continue
+		}
+		g := cgroup.Group{FS: files, Path: folder}
+		switch info := cgroup.ParsePath(folder); {
+		case info.Nested != "" || !slices.Contains(s.Pods, info.PodUID):
+		case info.Level == cgroup.Pod:
+			pods[info.PodUID] = readPod(g)
+		case info.Level == cgroup.Container:
+			containers[info.ContainerID] = containerGroup{g, info.PodUID}
+		}
+	}
+	return pods, containers
+}
+
+// AddNode takes in a sample. One that is no newer than the last of its node is ignored.
+func (r *Recorder) AddNode(s NodeSample) Seen {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	pods, containers := s.groups()
+	seen := Seen{Unlocated: len(pods) < len(s.Pods), Youngest: maxMillis * time.Millisecond}
+	before, known := r.nodes[s.Node]
+	if known && s.Uptime <= before.uptime {
+		return seen
+	}
+	if r.nodes == nil {
+		r.nodes = map[string]nodeState{}
+	}
+	r.nodes[s.Node] = nodeState{s.Uptime, s.Pods}
+
+	processes, alive, started := s.processes(), map[string]bool{}, map[string]bool{}
+	for _, id := range slices.Sorted(maps.Keys(containers)) {
+		g, run := containers[id], r.find(id)
+		sample, measured := g.sample()
+		tasks, err := g.PIDsCurrent()
+		if empty := err == nil && tasks == 0; empty || !measured { // it has not started yet, or has ended
+			continue
+		}
+		if run == nil || run.Source != FromNode {
+			run = r.begin(id, FromNode, s.Uptime)
+			run.node, run.podUID, started[g.pod] = s.Node, g.pod, true
+			run.startKnown = slices.Contains(before.pods, g.pod) && s.Uptime-before.uptime <= lateStart
+		}
+		alive[id], run.gone, run.Exact, run.pod = true, false, false, pods[g.pod]
+		if run.add(s.Uptime, sample) {
+			run.readLimits(g.Group)
+			run.readPeak(g.Group)
+			seen.NewProgram = seen.NewProgram || run.executed(processes[id])
+			run.addProcesses(processes[id])
+		}
+		seen.Tasks, seen.Youngest = seen.Tasks+tasks, min(seen.Youngest, s.Uptime-run.first)
+	}
+	for _, run := range r.runs {
+		if followed := run.node == s.Node && slices.Contains(s.Pods, run.podUID); !followed || run.gone || alive[run.ContainerID] {
+			continue
+		}
+		run.gone, run.Exact = true, run.readPeak(containers[run.ContainerID].Group)
+		if !run.Exact && !started[run.podUID] {
+			run.peakByPod(pods[run.podUID])
+		}
+	}
+	seen.NewProgram = seen.NewProgram || len(started) > 0
+	return seen
+}
+
+func (g containerGroup) sample() (Sample, bool) {
+	total, errTotal := g.MemoryCurrent()
+	stat, errStat := g.MemoryStat()
+	held, ok := stat.Held()
+	s := Sample{Held: min(held.Bytes, total), Total: total} // memory.stat can be up to 2 s old
+	if file, known := stat.File(); known {
+		s.Held = max(s.Held, total-min(total, file+reclaimableSlab(stat)))
+	}
+	for _, level := range []cgroup.Group{g.Group, g.Child("container")} {
+		stat, err := level.CPUStat()
+		if c := stat.Counters(); err == nil && c.HasUsage && (s.CPU == nil || c.Throttled > s.CPU.Throttled || s.CPU.Periods == 0) {
+			s.CPU = &CPU{c.UsageUsec, c.Periods, c.Throttled, c.ThrottledUsec}
+		}
+	}
+	return s, errTotal == nil && errStat == nil && ok && s.valid()
+}
+
+func reclaimableSlab(stat cgroup.MemoryStat) uint64 {
+	bytes, _ := stat.SlabReclaimable()
+	return bytes
+}
+
+func (r *recording) readLimits(g cgroup.Group) {
+	for _, level := range []cgroup.Group{g, g.Child("container")} {
+		if limit, err := level.MemoryMax(); err == nil && !limit.Max && limit.Bytes <= maxAmount {
+			r.MemoryLimit = limit.Bytes
+		}
+		if limit, err := level.CPUMax(); err == nil && !limit.Max && max(limit.Quota, limit.Period) <= maxAmount {
+			r.QuotaUsec, r.PeriodUsec = limit.Quota, limit.Period
+		}
+	}
+}
+
+// readPeak reports whether the cgroup has memory.peak.
+func (r *recording) readPeak(g cgroup.Group) bool {
+	peak, err := g.MemoryPeak()
+	if err != nil || peak > maxAmount {
+		return false
+	}
+	r.raisePeak(peak)
+	return true
+}
+
+// raisePeak takes in a peak that includes page cache.
+func (r *recording) raisePeak(peak uint64) {
+	var cache uint64
+	for _, s := range r.Samples {
+		cache = max(cache, s.Total-min(s.Total, s.Held))
+	}
+	r.Peak = max(r.Peak, peak-min(peak, cache))
+}
+
+// peakByPod adds what the pod's cgroup shows of the time between the last sample of a run and its end.
+func (r *recording) peakByPod(after podState) {
+	if !r.pod.read || !after.read {
+		return
+	}
+	last := r.Last()
+	others := r.pod.current - min(r.pod.current, last.Total)
+	atMost := after.peak - min(after.peak, others)
+	if r.MemoryLimit > 0 {
+		atMost = min(atMost, r.MemoryLimit)
+	}
+	switch {
+	case after.ooms > r.pod.ooms: // the kernel reclaims the page cache before it kills
+		r.Peak, r.Exact = max(r.Peak, atMost), true
+	case after.peak > r.pod.peak:
+		r.raisePeak(atMost)
+		r.Exact = true
+	default:
+		r.Exact = atMost <= r.Peak+r.Peak/10+(last.Total-last.Held)
+	}
+}
+
+// executed reports whether a process has another name than it had, and no command line yet.
+func (r *recording) executed(list []Process) bool {
+	return slices.ContainsFunc(list, func(p Process) bool {
+		_, known := r.commands[processKey{p.PID, p.Name}]
+		return !known && p.Command == nil && len(r.commands) > 0
+	})
+}
+
+// processes are those of the sample, by container ID.
+func (s NodeSample) processes() map[string][]Process {
+	out := map[string][]Process{}
+	for name, status := range s.Files {
+		folder, isStatus := strings.CutSuffix(name, "/status")
+		pid, err := strconv.Atoi(strings.TrimPrefix(folder, "proc/"))
+		if !isStatus || err != nil {
+			continue
+		}
+		p, hasMemory := parseStatus(string(status))
+		_, group, _ := strings.Cut(string(s.Files[folder+"/cgroup"]), "0::")
+		group, _, _ = strings.Cut(group, "\n")
+		if line, read := s.Files[folder+"/cmdline"]; read {
+			p.Command = Reduce(string(line))
+		}
+		if id := cgroup.ParsePath(group).ContainerID; hasMemory && !isRuntimeInit(p.Name) {
+			p.PID = pid
+			out[id] = append(out[id], p)
+		}
+	}
+	return out
+}
+
+// isRuntimeInit reports whether a process is runc before it executes the container's command or an exec probe.
+func isRuntimeInit(name string) bool { return strings.HasPrefix(name, "runc:[") }
+
+func parseStatus(status string) (p Process, hasMemory bool) {
+	sizes := map[string]*uint64{"VmRSS": &p.RSS, "RssAnon": &p.Anon, "RssShmem": &p.Shmem, "VmSize": &p.Virtual}
+	for line := range strings.Lines(status) {
+		key, value, _ := strings.Cut(line, ":")
+		value = strings.TrimSpace(value)
+		switch key {
+		case "Name":
+			p.Name = cmp.Or(p.Name, strings.ToValidUTF8(value, "?"))
+		case "PPid":
+			p.Parent, _ = strconv.Atoi(value)
+		case "Threads":
+			p.Threads, _ = strconv.Atoi(value)
+		case "SigCgt":
+			mask, err := strconv.ParseUint(value, 16, 64)
+			p.Go = err == nil && program.CatchesLikeGo(mask)
+		default:
+			if kb, err := strconv.ParseUint(strings.TrimSuffix(value, " kB"), 10, 40); err == nil && sizes[key] != nil {
+				*sizes[key] = kb << 10
+			}
+		}
+	}
+	p.Go = p.Go && p.Threads > 1
+	return p, p.RSS > 0
+}

@@ -1,0 +1,44 @@
+package values
+
+import (
+	"regexp"
+	"slices"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/mask"
+)
+
+// longNumber matches what Helm renders as 1.234567e+06 if it is in a values file, and as 1234567 if it is given with --set.
+var longNumber = regexp.MustCompile(`^-?[1-9][0-9]{6,14}$`)
+
+// secretName is the name under which a number without one is recorded. It may be the argument after --password.
+const secretName = "password"
+
+// addLongNumber records such a number. name is its key, or the variable that it is the value of. A credential's digits are not kept.
+func (r *reducer) addLongNumber(p Path, name string, value any) {
+	text, _ := scalar(value)
+	if _, quoted := value.(string); quoted || !longNumber.MatchString(text) {
+		return
+	}
+	if assignment := name + "=" + text; mask.Text(assignment) != assignment {
+		text = ""
+	}
+	r.entries = append(r.entries, Entry{Path: p, Kind: LongNumber, Text: text, Number: true})
+}
+
+func (e Entry) isLongNumber() bool { return e.Kind == LongNumber || e.Kind == NumericTag }
+
+// LongNumbers are those that an upgrade has to repeat with --set, apart from the keys that it changes. assignments are KEY=VALUE.
+// byHand are the keys that no command can repeat: credentials, and items of a list, because --set would replace a list that is only a
+// default of the chart.
+func (o Outline) LongNumbers(changed []Path) (assignments, byHand []string) {
+	for _, e := range o {
+		switch {
+		case !e.isLongNumber(), slices.ContainsFunc(changed, e.Path.hasPrefix):
+		case e.Path.InList(), !longNumber.MatchString(e.Text):
+			byHand = append(byHand, e.Path.String())
+		default:
+			assignments = append(assignments, e.Path.String()+"="+e.Text)
+		}
+	}
+	return assignments, byHand
+}

@@ -1,0 +1,211 @@
+package values
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/allowlist"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/intake"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/mask"
+	"github.com/noderes/kubectl-noderes/pkg/internal/objectref"
+	"github.com/noderes/kubectl-noderes/pkg/internal/records/writers"
+)
+
+// The files of a bundle, each a list of [Source].
+const (
+	// GivenFile has what --values supplied.
+	GivenFile = "cluster/values.json"
+	// ManagersFile has the custom resources that workloads are generated from.
+	ManagersFile = "cluster/managers.json"
+)
+
+// The kinds that hold a chart's values.
+const (
+	Application = "Application"
+	HelmRelease = "HelmRelease"
+
+	applicationGroup = "argoproj.io"
+	helmReleaseGroup = "helm.toolkit.fluxcd.io"
+)
+
+// Source is what is kept of a values file, or of a custom resource.
+type Source struct {
+	// Release is the one that a values file belongs to, if the user named it.
+	Release string `json:"release,omitempty"`
+
+	Object objectref.Object `json:"object,omitzero"`
+	// Metadata shows what manages the object in turn.
+	Metadata metav1.ObjectMeta `json:"metadata,omitzero"`
+	// Unread is why the object was not read.
+	Unread string `json:"unread,omitempty"`
+
+	// Parts is empty for an Application that renders no chart.
+	Parts []Part `json:"parts,omitempty"`
+	// External is set if further values are in files in Git, or in the ConfigMaps and Secrets of valuesFrom.
+	External bool `json:"external,omitempty"`
+	// Manifests is set if an Application has a source that is no chart.
+	Manifests bool `json:"manifests,omitempty"`
+	// StorageNamespace, Overrides and Patches are those of a HelmRelease.
+	StorageNamespace string     `json:"storageNamespace,omitempty"`
+	Overrides        []Override `json:"overrides,omitempty"`
+	Patches          []Patch    `json:"patches,omitempty"`
+}
+
+// Part is one tree of a source. An Application can have several charts.
+type Part struct {
+	// Field is where the tree is in the object, such as spec.values.
+	Field   Path    `json:"field,omitempty"`
+	Outline Outline `json:"outline"`
+	// Chart identifies the name of an Application's chart, or with InGit of its directory. OnlyInline is set if it has no values files.
+	Chart      Fingerprint `json:"chart,omitempty"`
+	InGit      bool        `json:"inGit,omitempty"`
+	OnlyInline bool        `json:"onlyInline,omitempty"`
+	// Release identifies the release name with which an Application renders the chart. Older bundles lack it.
+	Release Fingerprint `json:"release,omitempty"`
+}
+
+// HoldsValues reports whether the source is an Application or a HelmRelease, and not an operator's resource.
+func (s Source) HoldsValues() bool {
+	kind := s.Object.Kind + "." + s.Object.GroupResource().Group
+	return kind == Application+"."+applicationGroup || kind == HelmRelease+"."+helmReleaseGroup
+}
+
+// FromObject reduces a custom resource.
+func FromObject(data []byte) (Source, error) {
+	var object struct {
+		metav1.TypeMeta
+		Metadata     metav1.ObjectMeta
+		Spec, Status Tree
+	}
+	if len(data) > MaxBytes || json.Unmarshal(data, &object) != nil {
+		return Source{}, errors.New("the object cannot be read")
+	}
+	s := Source{
+		Object:   objectref.Object{APIVersion: object.APIVersion, Kind: object.Kind, Namespace: object.Metadata.Namespace, Name: object.Metadata.Name},
+		Metadata: markers(object.Metadata),
+	}
+	var err error
+	switch {
+	case !s.HoldsValues():
+		if _, set := object.Spec["resources"]; !set && s.Object.GroupResource().Group == "monitoring.coreos.com" && slices.Contains(prometheusKinds, object.Kind) {
+			object.Spec = Merge(object.Spec, Tree{"resources": nil})
+		}
+		err = s.add(Path{"spec"}, object.Spec, nil)
+	case object.Kind == HelmRelease:
+		err = s.addHelmRelease(object.Spec)
+	default:
+		err = s.addApplication(object.Spec, object.Status)
+	}
+	return s, err
+}
+
+// prometheusKinds have spec.resources in their schema, which an object without resources does not show.
+var prometheusKinds = []string{"Prometheus", "PrometheusAgent", "Alertmanager", "ThanosRuler"}
+
+func isFilled(list any) bool {
+	items, _ := list.([]any)
+	return len(items) > 0
+}
+
+// markers keeps the metadata that identifies an object's manager.
+func markers(m metav1.ObjectMeta) metav1.ObjectMeta {
+	kept := metav1.ObjectMeta{Name: m.Name, Namespace: m.Namespace, Labels: m.Labels, Annotations: m.Annotations, OwnerReferences: m.OwnerReferences}
+	maps.DeleteFunc(kept.Annotations, func(key, _ string) bool { return !allowlist.KeepsAnnotation(key) })
+	for key, value := range kept.Annotations {
+		kept.Annotations[key] = mask.Text(value)
+	}
+	kept.ManagedFields = writers.Reduced(m.ManagedFields)
+	return kept
+}
+
+func (s *Source) add(field Path, tree Tree, parameters []Path) error {
+	outline, err := Reduce(tree)
+	outline = slices.DeleteFunc(outline, Entry.isLongNumber) // only a helm command needs them
+	for i, e := range outline {
+		outline[i].Parameter = slices.ContainsFunc(parameters, func(p Path) bool { return p.hasPrefix(e.Path) })
+	}
+	s.Parts = append(s.Parts, Part{Field: field, Outline: outline})
+	return err
+}
+
+// splitKey is the inverse of [Path.String] for a path without lists.
+func splitKey(key string) Path {
+	p := Path(strings.Split(strings.ReplaceAll(key, `\.`, "\x00"), "."))
+	for i := range p {
+		p[i] = strings.ReplaceAll(p[i], "\x00", ".")
+	}
+	return p
+}
+
+// Encode writes sources as the file of a bundle, in a fixed order.
+func Encode(sources []Source) []byte {
+	sources = slices.SortedFunc(slices.Values(sources), func(a, b Source) int {
+		return cmp.Or(cmp.Compare(a.Release, b.Release), cmp.Compare(a.Object.String(), b.Object.String()))
+	})
+	data, _ := json.Marshal(sources) // every field has a JSON form
+	return append(data, '\n')
+}
+
+// Decode reads the file of a bundle, which is untrusted.
+func Decode(data []byte) ([]Source, error) {
+	var sources []Source
+	data, err := intake.JSON(data)
+	if err != nil || json.Unmarshal(data, &sources) != nil {
+		return nil, errors.New("not a list of values")
+	}
+	for i, s := range sources {
+		sources[i].Metadata, sources[i].StorageNamespace = markers(s.Metadata), validNamespace(s.StorageNamespace)
+		sources[i].Overrides = slices.DeleteFunc(s.Overrides, Override.invalid)
+		sources[i].Patches = slices.DeleteFunc(s.Patches, Patch.invalid)
+		for _, part := range s.Parts {
+			if len(part.Outline) > maxEntries || !part.Field.valid() || slices.ContainsFunc(part.Outline, Entry.invalid) {
+				return nil, errors.New("a key is invalid")
+			}
+		}
+	}
+	return sources, nil
+}
+
+func (p Path) valid() bool {
+	return len(p) <= 2*maxDepth && !slices.ContainsFunc(p, func(segment string) bool { return !plainKey.MatchString(segment) && !listIndex.MatchString(segment) })
+}
+
+func (e Entry) invalid() bool {
+	for _, s := range e.Settings {
+		if !isSettingValue(s.Value) {
+			return true
+		}
+	}
+	allowedText := e.Text == "" || longNumber.MatchString(e.Text) || isSettingValue(e.Text) || onlySettings(e.Text)
+	return len(e.Path) == 0 || !e.Path.valid() || !allowedText
+}
+
+// treeOf is a container's resources as a tree.
+func treeOf(r corev1.ResourceRequirements) Tree {
+	block := Tree{}
+	for side, list := range map[string]corev1.ResourceList{"requests": r.Requests, "limits": r.Limits} {
+		for name, q := range list {
+			mergeInto(block, Path{side, string(name)}.Nest(q.String()))
+		}
+	}
+	return block
+}
+
+// Replacing returns the values that turn one block into another when merged: all of the new one, and null for each key that it lacks.
+func Replacing(from, to corev1.ResourceRequirements) Tree {
+	removed := treeOf(from)
+	for _, side := range removed {
+		amounts, _ := side.(Tree)
+		for name := range amounts {
+			amounts[name] = nil
+		}
+	}
+	return Merge(removed, treeOf(to))
+}

@@ -1,0 +1,161 @@
+package nodeclass
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/resource"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/mask"
+)
+
+// Class is a NodeClass as the API server would store it, with one spelling for values that the provider hashes alike.
+type Class struct {
+	Provider *Provider
+	Name     string
+
+	spec   map[string]any
+	status status
+}
+
+// status is what the selector terms resolve to now.
+type status struct {
+	AMIs, Subnets, SecurityGroups []resolved
+}
+
+type resolved struct{ ID, Name string }
+
+// Decode reads one class.
+func (p *Provider) Decode(data []byte) (*Class, error) {
+	var object struct {
+		Metadata struct{ Name string }
+		Spec     map[string]any
+		Status   status
+	}
+	if err := json.Unmarshal(data, &object); err != nil {
+		return nil, fmt.Errorf("%s: %w", p.Kind, err)
+	}
+	c := &Class{Provider: p, Name: object.Metadata.Name, spec: map[string]any{}, status: object.Status}
+	maps.Copy(c.spec, object.Spec)
+	for _, d := range p.defaults {
+		visit(c.spec, strings.Split(d.path, "."), func(value any) any {
+			if value != nil {
+				return value
+			}
+			if _, isObject := d.value.(map[string]any); isObject {
+				return map[string]any{}
+			}
+			return d.value
+		})
+	}
+	for path, form := range p.forms {
+		visit(c.spec, strings.Split(path, "."), form)
+	}
+	normalize(c.spec)
+	if p == EC2 && c.spec[amiFamily] == nil {
+		c.spec[amiFamily] = impliedFamily(c.terms(amiTerms))
+	}
+	return c, nil
+}
+
+// DecodeList reads the classes of a list, by name.
+func (p *Provider) DecodeList(list []byte) (map[string]*Class, error) {
+	var all struct{ Items []json.RawMessage }
+	if err := json.Unmarshal(list, &all); err != nil {
+		return nil, fmt.Errorf("%s: %w", p.Resource, err)
+	}
+	classes := map[string]*Class{}
+	for _, item := range all.Items {
+		class, err := p.Decode(item)
+		if err != nil {
+			return nil, err
+		}
+		classes[class.Name] = class
+	}
+	return classes, nil
+}
+
+// Whole is false for a patch, and for a class that an older version collected, which has only its alias.
+func (c *Class) Whole() bool { return c.Provider.Required == "" || c.spec[c.Provider.Required] != nil }
+
+// visit replaces the values at a path whose parents exist. An absent value is nil.
+func visit(value any, path []string, replace func(any) any) {
+	switch value := value.(type) {
+	case []any:
+		for _, item := range value {
+			visit(item, path, replace)
+		}
+	case map[string]any:
+		keys := path[:1]
+		if path[0] == "*" {
+			keys = slices.Collect(maps.Keys(value))
+		}
+		for _, key := range keys {
+			if len(path) > 1 {
+				visit(value[key], path[1:], replace)
+			} else {
+				value[key] = replace(value[key])
+			}
+		}
+	}
+}
+
+// normalize removes nulls and sorts lists, which the providers hash as sets. An empty list or object stays: it differs from none.
+func normalize(value any) {
+	switch value := value.(type) {
+	case []any:
+		for _, item := range value {
+			normalize(item)
+		}
+		slices.SortFunc(value, func(a, b any) int { return strings.Compare(text(a), text(b)) })
+	case map[string]any:
+		maps.DeleteFunc(value, func(_ string, field any) bool { return field == nil })
+		for _, field := range value {
+			normalize(field)
+		}
+	}
+}
+
+// text is equal for equal values, because JSON sorts keys.
+func text(value any) string {
+	data, _ := json.Marshal(value) // it was decoded from JSON
+	return string(data)
+}
+
+func digest(value any) any {
+	if text, ok := value.(string); ok {
+		return mask.Digest(text)
+	}
+	return value
+}
+
+// absentIfZero is for the fields that are no pointers in the provider's type.
+func absentIfZero(value any) any {
+	if value == "" || value == false {
+		return nil
+	}
+	return value
+}
+
+func quantity(value any) any {
+	const longest = 32
+	if text, ok := value.(string); ok && len(text) <= longest && !strings.ContainsAny(text, "eE") { // an exponent can take for ever
+		if q, err := resource.ParseQuantity(text); err == nil {
+			return q.String()
+		}
+	}
+	return value
+}
+
+func duration(value any) any {
+	if text, ok := value.(string); ok {
+		if d, err := time.ParseDuration(text); err == nil {
+			return d.String()
+		}
+	}
+	return value
+}

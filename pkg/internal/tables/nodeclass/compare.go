@@ -1,0 +1,72 @@
+package nodeclass
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/mask"
+)
+
+// Effect is what a change does to a node, the least first.
+type Effect int
+
+// MayDrift is for what only the cloud can resolve.
+const (
+	Stays Effect = iota
+	MayDrift
+	Drifts
+)
+
+// Node is what a NodeClaim shows of its instance.
+type Node struct {
+	ImageID  string
+	Reserved bool
+}
+
+// change is one field of two classes.
+type change struct {
+	old, next *Class
+	field     string
+}
+
+// Difference is what differs between the cluster's class and a new one.
+type Difference struct {
+	// Unknown are the fields that could not be compared.
+	Unknown []string
+
+	changes []change
+}
+
+// Compare takes the cluster's class first.
+func Compare(old, next *Class) (d Difference) {
+	fields := maps.Clone(old.spec)
+	maps.Copy(fields, next.spec)
+	for _, field := range slices.Sorted(maps.Keys(fields)) {
+		rule, known := next.Provider.fields[field]
+		was, now := text(old.spec[field]), text(next.spec[field])
+		wasKept := old.Whole() || (field == amiTerms && aliasOf(old.terms(amiTerms)) != "")
+		switch {
+		case known && rule == nil:
+		case !wasKept, !known && was != now, was == now && strings.Contains(now, mask.Masked):
+			d.Unknown = append(d.Unknown, field)
+		case was != now:
+			d.changes = append(d.changes, change{old, next, field})
+		}
+	}
+	return d
+}
+
+// On returns the effect on a node, and the fields that have it.
+func (d Difference) On(n Node) (effect Effect, fields []string) {
+	for _, c := range d.changes {
+		own := c.next.Provider.fields[c.field](c, n)
+		if own > effect {
+			effect, fields = own, nil
+		}
+		if own == effect && own != Stays {
+			fields = append(fields, c.field)
+		}
+	}
+	return effect, fields
+}
