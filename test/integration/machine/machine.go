@@ -52,6 +52,12 @@ var (
 	TwoCPUs = Shape{"-accel", "tcg,thread=multi,tb-size=1024", "-cpu", "Nehalem", "-smp", "2", "-m", "5G"}
 	// Small is the least that has a CPU to reserve and one to assign. It takes one thread of the host.
 	Small = Shape{"-accel", "tcg,thread=single,tb-size=1024", "-cpu", "Nehalem", "-smp", "2", "-m", "2G"}
+	// SmallNUMA is [Small] as two NUMA nodes, each with one CPU and half of the memory.
+	SmallNUMA = Shape{
+		"-accel", "tcg,thread=single,tb-size=1024", "-cpu", "Nehalem", "-smp", "2,sockets=2", "-m", "2G",
+		"-object", "memory-backend-ram,id=m0,size=1G", "-object", "memory-backend-ram,id=m1,size=1G",
+		"-numa", "node,nodeid=0,memdev=m0,cpus=0", "-numa", "node,nodeid=1,memdev=m1,cpus=1",
+	}
 )
 
 // A Spec describes one machine.
