@@ -131,7 +131,7 @@ func describePod(c *facts.Pod, findings []check.Finding, d *check.Draft) {
 		coverage.DescribeHealthy(c, findings, d)
 	} else {
 		status := statusOf(c, d.Subject.Container)
-		d.Status = status.line(d.Heading()) + status.reconciled(d.Finding)
+		d.Status = status.line(d.Heading(), d.KillsInHeadline)
 		for i, f := range findings { // the status has the exit code and the restarts
 			findings[i].Repeats = f.Repeats || !f.Lead && f.Subject == d.Subject && termination.RestatesStatus(f)
 		}

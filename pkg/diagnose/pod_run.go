@@ -164,12 +164,12 @@ func runClauses(r lastrun.Run) []string {
 }
 
 func growerText(g lastrun.Grower) string {
-	part, name := "all", check.Clip(g.Name)
+	part, name := "all", "the "+check.Clip(g.Name)+" process"
 	if g.Share < 0.95 {
 		part = fmt.Sprintf("%.0f%%", 100*g.Share)
 	}
 	if g.Count > 1 {
-		name = fmt.Sprintf("%d %s processes", g.Count, name)
+		name = fmt.Sprintf("%d %s processes", g.Count, check.Clip(g.Name))
 	}
 	return part + " in " + name
 }

@@ -74,24 +74,21 @@ func (s statusReasons) runsAfterRestart() bool {
 	return s.container.Running() && s.container.Status.RestartCount > 0
 }
 
-// reconciled explains a number of OOM kills that exceeds the container's restarts. It is "" if they agree.
-func (s statusReasons) reconciled(f check.Finding) string {
-	k := s.container
-	if f.Category() != report.CategoryOOMKill || k.Status == nil || k.Status.RestartCount == 0 {
+// restarts counts the container's restarts. It is "" if there are none, or if they are the kills that the headline counts.
+func (s statusReasons) restarts(killsInHeadline uint64) string {
+	n := uint64(max(s.container.Status.RestartCount, 0))
+	awaitsRestart := killsInHeadline == n+1 && !s.container.Running()
+	switch {
+	case n == 0, n == killsInHeadline, awaitsRestart:
 		return ""
+	case killsInHeadline > n:
+		return check.Plural(n, "restart") + " (not every kill caused one)"
 	}
-	stateUnseen := k.Status.State == corev1.ContainerState{}
-	switch restarts := float64(k.Status.RestartCount); {
-	case f.Harm <= restarts, stateUnseen:
-		return ""
-	case f.Harm == restarts+1 && !k.Running():
-		return ", waiting for the next"
-	}
-	return " (some kills caused none)"
+	return check.Plural(n, "restart")
 }
 
-// line is the Status line: every reason but the one that is shown as the title, the exit code and the restarts.
-func (s statusReasons) line(shown string) string {
+// line is the Status line: the reasons, the exit code and the restarts, without the reason and the kills that the headline shows.
+func (s statusReasons) line(shown string, killsInHeadline uint64) string {
 	var parts []string
 	for _, reason := range []string{s.pod, s.waiting, s.terminated} {
 		if reason != "" && reason != shown && !slices.Contains(parts, reason) {
@@ -108,12 +105,14 @@ func (s statusReasons) line(shown string) string {
 		if end := k.End(); end != nil && end.ExitCode != 0 && !s.exitUnseen {
 			if slices.Equal(parts, []string{"Running"}) {
 				parts[0] = fmt.Sprintf("Running again after exit code %d", end.ExitCode)
+			} else if len(parts) == 0 && k.Status.State.Terminated != nil {
+				parts = []string{fmt.Sprintf("Terminated with exit code %d", end.ExitCode)}
 			} else {
 				parts = append(parts, fmt.Sprintf("exit code %d", end.ExitCode))
 			}
 		}
-		if n := k.Status.RestartCount; n > 0 {
-			parts = append(parts, check.Plural(int64(n), "restart"))
+		if restarts := s.restarts(killsInHeadline); restarts != "" {
+			parts = append(parts, restarts)
 		}
 	}
 	return check.Cut(strings.Join(parts, ", "), check.LongestHeadline)

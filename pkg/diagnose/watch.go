@@ -228,7 +228,7 @@ func watchQuestion(s *snapshot.Snapshot, c *facts.Pod, q check.Question, v *watc
 		v.Describe(d)
 		d.Again = v.Command()
 		if c != nil && d.Severity != report.Info {
-			d.Status = statusOf(c, d.Subject.Container).line("")
+			d.Status = statusOf(c, d.Subject.Container).line("", 0)
 		}
 		if v.State != report.StateWorse {
 			return

@@ -160,10 +160,6 @@ func (p *page) answerWith(r report.Report, others []report.Metadata, l layout) {
 	blocked := p.nodeBlockers(r)
 	if a.Fix != nil {
 		p.blank()
-		if a.Record != nil && a.Record.Decides {
-			p.runOffer(a.Record, l.terse)
-			a.Record = nil
-		}
 		p.fix(a)
 	}
 	if hidden := !l.poolCauses && r.Pool != nil; (listed || hidden) && a.Fix != nil {
@@ -184,12 +180,19 @@ func (p *page) answerWith(r report.Report, others []report.Metadata, l layout) {
 	p.incomplete(r, false)
 }
 
-// FiguresOf are the figures of an answer below its status.
-func FiguresOf(a report.Answer) []report.Figure {
-	if a.Status == "" {
-		return a.Figures
+// FiguresOf are the figures of an answer below its status. The uptime shares the row of the time at which it ended.
+func FiguresOf(a report.Answer) (rows []report.Figure) {
+	if a.Status != "" {
+		rows = append(rows, report.FigureStatus.Row(a.Status))
 	}
-	return append([]report.Figure{report.FigureStatus.Row(a.Status)}, a.Figures...)
+	for _, f := range a.Figures {
+		if last := len(rows) - 1; f.Kind == report.FigureUptime && last >= 0 && rows[last].Kind == report.FigureKilled && rows[last].Marks == "" {
+			rows[last].Text += "; uptime " + f.Text
+			continue
+		}
+		rows = append(rows, f)
+	}
+	return rows
 }
 
 func leadSeverity(r report.Report) report.Severity {

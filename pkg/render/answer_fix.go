@@ -26,7 +26,7 @@ func FixLabel(f report.Fix, state string) string {
 // VerifyText introduces the command that verifies a fix.
 func VerifyText(f report.Fix) string {
 	if f.Guessed {
-		return "The size is a guess. Run this afterwards to get a measured one:"
+		return "Afterwards, measure how much it really needs:"
 	}
 	return "Afterwards, run:"
 }
@@ -34,6 +34,10 @@ func VerifyText(f report.Fix) string {
 // fix writes the fix of an answer that has one.
 func (p *page) fix(a report.Answer) {
 	f, label := a.Fix, FixLabel(*a.Fix, a.State)
+	if a.Record != nil && a.Record.Decides {
+		p.runOffer(a.Record, false)
+		label = "For now"
+	}
 	if f.Safer != "" {
 		p.labelled(2, label, labelCells, p.palette.plain, f.Safer)
 		label = "Instead"
@@ -184,10 +188,21 @@ func ChangeRows(changes []change.FieldChange) (rows []ChangeRow) {
 	return rows
 }
 
+// joinEqualAmounts makes one row of a limit and its request, if they are the only changes and change alike.
+func joinEqualAmounts(rows []ChangeRow) []ChangeRow {
+	if len(rows) != 2 || rows[0].Values != rows[1].Values {
+		return rows
+	}
+	if name, isLimit := strings.CutPrefix(rows[0].Field, "limits."); !isLimit || rows[1].Field != "requests."+name {
+		return rows
+	}
+	return []ChangeRow{{rows[0].Field + ", " + rows[1].Field, rows[0].Values}}
+}
+
 // changeLines aligns the rows in two columns, within a width (0 for none).
 func changeLines(changes []change.FieldChange, width int) (lines []string) {
 	const maxFieldCells = 30
-	rows, column := ChangeRows(changes), 0
+	rows, column := joinEqualAmounts(ChangeRows(changes)), 0
 	for _, row := range rows {
 		if cells := lipgloss.Width(Escape(row.Field)); cells <= maxFieldCells {
 			column = max(column, cells)

@@ -1,6 +1,7 @@
 package render
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/charmbracelet/lipgloss"
@@ -8,65 +9,69 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// footer ends an answer with its notes, the number of findings that the screen leaves out, the missing data and the evidence.
+// footer ends an answer with its notes, the next step and the evidence. left is the number of findings that the screen leaves out.
 func (p *page) footer(a report.Answer, notes []string, left int, terse bool) {
-	var missing []string
-	switch c := uncheckedFix(a); {
-	case c == nil:
-	case c.Unrecorded && !c.ByServer():
-		notes = append([]string{"the fix is not checked against LimitRanges, which were not recorded"}, notes...)
-	case c.ByServer():
-		missing = append(missing, strings.TrimSpace("Fix only partly checked. "+c.Detail))
-	default:
-		missing = append(missing, strings.TrimSpace("Fix not checked. "+c.Detail))
+	if text := uncheckedFixNote(a); text != "" {
+		notes = append([]string{text}, notes...)
+	}
+	if left > 0 {
+		notes = append(notes, "-o wide shows "+countOf(left, "more finding"))
 	}
 	p.list("Note", notes)
-	if left > 0 {
-		p.list("Next", []string{"add -o wide to see " + countOf(left, "more finding")})
-	}
-	if a.Unread != "" {
-		missing = append(missing, a.Unread)
-	}
-	hasCommand := a.Unread != "" && a.UnreadCommand != ""
-	for i, text := range missing {
-		end := ""
-		if hasCommand && i == len(missing)-1 {
-			end = ". To read, run:"
-		}
-		switch hasAction := i == len(missing)-1 && a.Unread != "" && a.UnreadAction != ""; {
-		case terse && hasAction:
-			text = a.UnreadAction
-		case terse:
-			text = p.firstLine(text, len(end))
-		}
-		missing[i] = text + end
-	}
-	p.list("Missing", missing)
-	if hasCommand {
-		p.command(a.UnreadCommand)
-	}
-	p.runOffer(a.Record, terse)
+	p.nextStep(a, terse)
 	p.proof(a)
 }
 
-// firstLine cuts a text to what fits beside a label, with some cells to spare.
-func (p *page) firstLine(text string, spare int) string {
-	room := p.room(2+labelCells) - spare
+// nextStep writes at most one step that gets more evidence, and the missing data that no command gets.
+func (p *page) nextStep(a report.Answer, terse bool) {
+	recordsFirst := a.Record != nil && a.Record.Decides && a.Fix != nil
+	switch {
+	case a.Unread != "" && a.UnreadCommand == "":
+		p.list("Missing", []string{p.missingText(a, terse)})
+		if !recordsFirst {
+			p.runOffer(a.Record, true)
+		}
+	case recordsFirst:
+		p.list("Missing", []string{a.Unread})
+	case a.Unread != "": // the data that exist already come before a wait for the next run
+		p.list("Next", []string{a.Unread + ". To get that data, run:"})
+		p.command(a.UnreadCommand)
+	default:
+		p.runOffer(a.Record, terse)
+	}
+}
+
+func (p *page) missingText(a report.Answer, terse bool) string {
+	if !terse {
+		return a.Unread
+	}
+	return cmp.Or(a.UnreadAction, p.firstLine(a.Unread))
+}
+
+// firstLine cuts a text to what fits beside a label.
+func (p *page) firstLine(text string) string {
+	room := p.room(2 + labelCells)
 	if lipgloss.Width(Escape(text)) <= room {
 		return text
 	}
 	return strings.TrimRight(wrap(text, room-len("..."))[0], ".,:;") + p.style.ellipsis()
 }
 
-// uncheckedFix is the check of a fix that could have been checked and was not, or nil.
-func uncheckedFix(a report.Answer) *report.Check {
+// uncheckedFixNote says why a fix that could have been checked was not. It is "" for any other fix.
+func uncheckedFixNote(a report.Answer) string {
 	if a.Fix == nil || a.Fix.Check == nil {
-		return nil
+		return ""
 	}
-	if c := a.Fix.Check; c.Outcome == report.NotChecked && c.Reason != report.NotSimulated {
-		return c
+	switch c := a.Fix.Check; {
+	case c.Outcome != report.NotChecked, c.Reason == report.NotSimulated:
+		return ""
+	case c.ByServer():
+		return strings.TrimSpace("Fix only partly checked. " + c.Detail)
+	case c.Unrecorded:
+		return "the fix is not checked against LimitRanges, which were not recorded"
+	default:
+		return strings.TrimSpace("Fix not checked. " + c.Detail)
 	}
-	return nil
 }
 
 // list writes texts below one label, each from a new line.

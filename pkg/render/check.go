@@ -11,7 +11,7 @@ func CheckText(c report.Check) string {
 	switch c.Outcome {
 	case report.NotChecked:
 		if c.ByServer() {
-			return strings.TrimSpace("In part. " + report.PassedText(c.Passed) + " " + c.Detail)
+			return strings.TrimSpace("In part: " + report.PassedText(c.Passed) + " " + c.Detail)
 		}
 		return strings.TrimSpace("No. " + c.Detail)
 	case report.Fails:

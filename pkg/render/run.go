@@ -51,13 +51,13 @@ func (p *page) lastRun(r *report.Run) {
 func (p *page) runOffer(o *report.RunOffer, terse bool) {
 	switch {
 	case o == nil:
-	case terse:
-		p.list("Record", []string{p.firstLine("add --wait to see "+o.Shows, 0)})
 	case o.Decides:
-		p.list("Record", []string{"The right fix depends on " + o.Shows + ". Record the next run:"})
+		p.list("Next", []string{"The right fix depends on " + o.Shows + ". Record the next run:"})
 		p.command(o.Command)
+	case terse:
+		p.list("Next", []string{"Add --wait to see " + o.Shows + "."})
 	default:
-		p.list("Record", []string{"To see " + o.Shows + ", record the next run:"})
+		p.list("Next", []string{"To see " + o.Shows + ", record the next run:"})
 		p.command(o.Command)
 	}
 }

@@ -23,11 +23,11 @@ const (
 )
 
 var checkTexts = map[CheckName]string{
-	CheckAPIServer:         "the API server's dry run as your user",
+	CheckAPIServer:         "API server dry run as your user",
 	CheckAdmissionPolicies: "admission policies in a dry run as your user",
 	CheckLimitRanges:       "LimitRanges",
-	CheckResourceQuotas:    "ResourceQuotas",
-	CheckScheduler:         "the scheduler's node filters",
+	CheckResourceQuotas:    "quotas",
+	CheckScheduler:         "node fit",
 	CheckKubeletManagers:   "the kubelet's managers",
 }
 
@@ -36,7 +36,7 @@ func (c Check) ByServer() bool {
 	return slices.Contains(c.Passed, CheckAPIServer) || slices.Contains(c.Passed, CheckAdmissionPolicies)
 }
 
-// PassedText names the checks in a sentence. It is empty if there are none.
+// PassedText lists the checks. It is empty if there are none.
 func PassedText(passed []CheckName) string {
 	if len(passed) == 0 {
 		return ""
@@ -45,9 +45,6 @@ func PassedText(passed []CheckName) string {
 	for i, name := range passed {
 		texts[i] = checkTexts[name]
 	}
-	list := texts[len(texts)-1]
-	if len(texts) > 1 {
-		list = strings.Join(texts[:len(texts)-1], ", ") + " and " + list
-	}
-	return "The new pod passes " + list + "."
+	list := strings.Join(texts, ", ") + "."
+	return strings.ToUpper(list[:1]) + list[1:]
 }

@@ -56,7 +56,7 @@ func (d *writer) answer(s section, v render.View) {
 		d.command(a.UnreadCommand)
 	}
 	if o := a.Record; o != nil {
-		d.labelled("Record", "To see "+o.Shows+", record the next run:")
+		d.labelled("Next", "To see "+o.Shows+", record the next run:")
 		d.command(o.Command)
 	}
 	if a.Proof != "" {

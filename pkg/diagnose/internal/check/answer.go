@@ -19,8 +19,8 @@ type Draft struct {
 	Proof string
 	// Gaps are those that bear on this answer.
 	Gaps []report.Gap
-	// Unread, if set, names what the input lacks, in place of the gaps.
-	Unread string
+	// Unread, if set, names what the input lacks, in place of the gaps. UnreadFlag is the flag that supplies it, if one does.
+	Unread, UnreadFlag string
 	// Record offers to record the next run.
 	Record *report.RunOffer
 	// More counts the other findings that are critical or warnings.
@@ -57,13 +57,16 @@ func NewAnswer(d Draft) *report.Answer {
 	if d.Role == report.RoleUnknown && d.Code.Group() != report.GroupShrinking {
 		lacking = report.EvidenceMissing // what matters is the data of the checks that did not run
 	}
-	advice := gap.Advice{Text: d.Unread}
+	advice := gap.Advice{Text: d.Unread, Missing: d.Unread, Flag: d.UnreadFlag}
 	if d.Unread == "" {
 		advice = gap.AdviceFor(lacking, d.Gaps)
 	}
 	unread, command := advice.Text, ""
 	if advice.Flag != "" && len(d.Again) > 0 {
 		unread, command = advice.Missing, d.Again.Flags(advice.Flag).String()
+		if len(d.Remedies) > 0 && d.Remedies[0].Steps.Equal(d.Again.Flags(advice.Flag)) {
+			command = "" // the fix is that command
+		}
 	} else if advice.Flag != "" {
 		advice.Action = advice.Text // no command repeats the flag at its end
 	}

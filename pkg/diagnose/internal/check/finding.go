@@ -9,6 +9,8 @@ type Finding struct {
 	// The remedies of the embedded finding stay empty.
 	report.Finding
 	Remedies []Remedy
+	// KillsInHeadline is the number of OOM kills that the headline states, 0 if it states none.
+	KillsInHeadline uint64
 }
 
 // NewFinding takes the severity from the catalogue.

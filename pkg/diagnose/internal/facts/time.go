@@ -23,9 +23,9 @@ func (n *Node) setClock() {
 	}
 }
 
-// Clocks formats times of day, with dates if any is older than 24 hours.
+// Clocks formats times of day, with dates if any is on another day than the snapshot.
 func (n *Node) Clocks(times []time.Time) string {
-	dates := n.At.Sub(times[0]) >= 24*time.Hour || n.At.Before(times[0])
+	dates := times[0].Before(n.At.Truncate(24*time.Hour)) || n.At.Before(times[0])
 	var words []string
 	date, last := "", ""
 	for _, t := range times {

@@ -110,7 +110,7 @@ func (v verdict) adjusted(bound *policy.Violation) check.Remedy {
 // withCheck stores the verdict as the remedy's check, and removes a command that would do harm.
 func (v verdict) withCheck(r check.Remedy) check.Remedy {
 	if v.rejected != nil {
-		return check.Remedy{Summary: r.Summary, Check: &report.Check{Outcome: report.Fails, Reason: v.rejected.Reason, Detail: sentence(v.rejected), DryRun: v.server.state()}}
+		return check.Remedy{Summary: v.intent.withValues(r.Summary), Check: &report.Check{Outcome: report.Fails, Reason: v.rejected.Reason, Detail: sentence(v.rejected), DryRun: v.server.state()}}
 	}
 	r.Warn(report.CautionPrecondition, v.server.caution)
 	r.Cautions = r.Cautions.And(v.server.serverWarnings())

@@ -291,6 +291,22 @@ func (in intent) setIn(where string) string {
 	return fmt.Sprintf("%s Make this change in %s: %s.", in.summary, where, in.want)
 }
 
+// withValues adds the requested values to the summary of a fix that has no changes to list them.
+func (in intent) withValues(summary string) string {
+	if in.want.Empty() {
+		return summary
+	}
+	return fmt.Sprintf("%s The values are %s.", summary, in.want)
+}
+
+// SummaryWithValues is the summary of a remedy that is shown without its edits.
+func SummaryWithValues(r check.Remedy) string {
+	if in, ok := r.Intent.(*intent); ok && !r.Alternative {
+		return in.withValues(r.Summary)
+	}
+	return r.Summary
+}
+
 // pasteIn is the summary of a fix whose edit is shown as YAML.
 func (in intent) pasteIn(where string) string {
 	return fmt.Sprintf("%s Make this change in %s.", in.summary, where)

@@ -357,5 +357,8 @@ func (a admission) describe(passed []report.CheckName) string {
 	case report.CheckAdmissionPolicies:
 		return check.Sentences(report.PassedText(passed), "A quota ended the dry run, so changes by mutating webhooks were not checked.")
 	}
-	return check.Sentences(report.PassedText(passed), "Admission policies were not checked.", a.unknown)
+	if len(passed) == 0 {
+		return check.Sentences("Admission policies were not checked.", a.unknown)
+	}
+	return check.Sentences(strings.TrimSuffix(report.PassedText(passed), ".")+" (not checked: admission policies).", a.unknown)
 }

@@ -17,5 +17,5 @@ func changeOfMachine(machine string, in change.Resources, summary string) string
 	if _, memory := in.Own.Limits[corev1.ResourceMemory]; memory {
 		return fmt.Sprintf("Give QEMU more headroom: in VirtualMachine %s set the memory limit further above domain.memory.guest, or raise additionalGuestMemoryOverheadRatio of the KubeVirt object. Then restart the machine.", machine)
 	}
-	return fmt.Sprintf("%s Make the change in the domain of VirtualMachine %s, to which KubeVirt adds its overhead, and restart the machine.", summary, machine)
+	return fmt.Sprintf("%s Make the change in the domain of VirtualMachine %s, to which KubeVirt adds its overhead, and restart the machine. The pod needs %s.", summary, machine, in)
 }

@@ -69,18 +69,17 @@ func (d demand) remedies(c *facts.Pod) []check.Remedy {
 func (d demand) raiseRemedy(c *facts.Pod, namesPool bool) check.Remedy {
 	step, enough := d.step()
 	n, how := d.atOnce()
-	to := check.Cores(float64(step))
-	summary := fmt.Sprintf("Raise limits.cpu to %s, enough for %s at once.", to, check.Plural(step, "thread"))
+	summary := fmt.Sprintf("Raise limits.cpu, so that %s can run without throttling.", check.Plural(step, "thread"))
 	effect := check.Sentence(how) + "."
 	var resized threadPool
 	switch {
 	case n == 0:
-		summary, effect = fmt.Sprintf("Raise limits.cpu to %s as a generous step.", to), "The quota caps usage, and neither the throttled time nor the runnable threads were read, so demand is unknown."
+		summary, effect = "Raise limits.cpu by a generous step.", "The quota caps usage, and neither the throttled time nor the runnable threads were read, so demand is unknown."
 	case !enough:
-		summary = fmt.Sprintf("Raise limits.cpu to %s as a generous step.", to)
+		summary = "Raise limits.cpu by a generous step."
 		if pool, ok := d.threads.poolAbove(step, n, d.cpus); ok && d.threads.canSet(pool) {
 			resized = pool
-			summary = fmt.Sprintf("Raise limits.cpu to %s and set %s to match.", to, check.Join(pool.variables))
+			summary = fmt.Sprintf("Raise limits.cpu, and set %s to match.", check.Join(pool.variables))
 		} else if ok && pool.condition == "" && namesPool {
 			summary += fmt.Sprintf(" Also consider lowering %s to %d.", check.Join(pool.variables), step)
 		}

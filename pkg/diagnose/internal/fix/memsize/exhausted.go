@@ -153,7 +153,7 @@ func heapFull(p *profile.Profile, log profile.Log, limit uint64) (Advice, bool) 
 		goal, a.Arithmetic = fmt.Sprintf("Raise the heap to %s.", Text(heap)), ""
 		if limit > 0 {
 			raised = max(LimitForHeap(p, heap), limit)
-			goal = fmt.Sprintf("Raise the heap to %s, and limits.memory to %s to hold it.", Text(heap), Quantity(raised))
+			goal = "Raise the heap, and limits.memory to hold it."
 			a.Arithmetic = fmt.Sprintf("heap %s + %s for %s = limit %s", Text(heap), Text(raised-heap), p.Runtime.OffHeap, Text(raised))
 		}
 	}
@@ -161,7 +161,7 @@ func heapFull(p *profile.Profile, log profile.Log, limit uint64) (Advice, bool) 
 	growsWithLimit := computed || (now.OfApp && now.FollowsLimit())
 	if dotNetDefault || (growsWithLimit && raised > 0) {
 		raised, a.Arithmetic = StepOn(p.Pod, limit), ""
-		a.Remedies = []check.Remedy{fix.Configure(p.Pod, fmt.Sprintf("Raise limits.memory to %s. The heap grows with it.", Quantity(raised)), change.Resources{Container: p.Container.Name, Own: Resources(p.Container.Resources, raised)})}
+		a.Remedies = []check.Remedy{fix.Configure(p.Pod, "Raise limits.memory. The heap grows with it.", change.Resources{Container: p.Container.Name, Own: Resources(p.Container.Resources, raised)})}
 	} else {
 		a.Remedies = largerHeap(p, now, heap, goal, limit, raised)
 	}
@@ -252,7 +252,7 @@ func jvmPool(p *profile.Profile, role program.Role, what string, limit, logged u
 	goal := fmt.Sprintf("Raise the cap to %s.", Text(size))
 	if peak, ok := peakOf(p); limit > 0 && (!ok || WithHeadroom(peak.Bytes+size-now) > limit) {
 		raised = RoundUp(limit + size - now)
-		goal = fmt.Sprintf("Raise the cap to %s, and limits.memory to %s to hold it.", Text(size), Quantity(raised))
+		goal = "Raise the cap, and limits.memory to hold it."
 		a.Arithmetic = fmt.Sprintf("limit %s + (%s − %s) ≈ %s", Text(limit), Text(size), Text(now), Text(raised))
 	}
 	a.Remedies = []check.Remedy{Apply(p, setJVM(p, flag, nil, setting.Sized(s, size)).OnlyIf(p.Observed(flag)).Raising(), goal, raised)}
@@ -274,7 +274,7 @@ func scriptMemory(p *profile.Profile, limit, logged uint64) (Advice, bool) {
 	}
 	if limit > 0 && WithHeadroom(size) > limit {
 		raised = WithHeadroom(size)
-		goal = fmt.Sprintf("Raise %s, and limits.memory to %s to hold it.", s.Name, Quantity(raised))
+		goal = fmt.Sprintf("Raise %s, and limits.memory to hold it.", s.Name)
 	}
 	a.Remedies = []check.Remedy{Warn(Apply(p, setting.Set(p, setting.Sized(s, size)).Raising(), goal, raised), "Each PHP process may use that much.")}
 	return a, true
@@ -336,7 +336,7 @@ func sharedMemory(p *profile.Profile, limit, failed uint64) (Advice, bool) {
 	}
 	if peak, ok := peakOf(p); limit > 0 && (!ok || WithHeadroom(peak.Bytes)+size > limit) {
 		want.Own = Resources(k.Resources, RoundUp(limit+size-now))
-		goal += fmt.Sprintf(", and raise limits.memory to %s to hold it", want.Own.Limits.Memory())
+		goal += ", and raise limits.memory to hold it"
 	} else if limit > 0 {
 		goal += ", which fits in the memory limit"
 	}

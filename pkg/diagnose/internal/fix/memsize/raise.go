@@ -33,7 +33,7 @@ type Replicas struct {
 
 // Headroom is the need of a container that is near its limit but was not killed.
 func Headroom(limit uint64) Need {
-	return Need{Limit: max(limit/2*3, limit+fix.WholeSteps), Why: "that leaves headroom above the current usage."}
+	return Need{Limit: max(limit/2*3, limit+fix.WholeSteps), Why: "the new limit leaves headroom above the current usage."}
 }
 
 // Raise is the fix that raises the memory limit and request of a container, or of its pod, up to the node's allocatable. It is false if no
@@ -76,20 +76,14 @@ func Raise(c *facts.Pod, k facts.Container, podLevel bool, need Need) (check.Rem
 			}
 			return check.Remedy{Summary: summary}, true
 		}
-		need.Why = cmp.Or(need.Why, "that is all allocatable memory of "+of+", so the pod may need a larger node.")
+		need.Why = cmp.Or(need.Why, "the new limit is all allocatable memory of "+of+", so the pod may need a larger node.")
 	}
 	amounts := Resources(now, want)
 	if !podLevel {
 		amounts = fix.Completed(c, k.Name, forTemplate(c, k.Name, now, want, guess))
 	}
-	andRequest := ""
-	if request := Bytes(amounts.Requests); request == Bytes(amounts.Limits) {
-		andRequest = ", and the request with it"
-	} else if request > Bytes(now.Requests) {
-		andRequest = ", and the request to " + amounts.Requests.Memory().String()
-	}
-	summary := fmt.Sprintf("Raise %s to %s%s. %s", field, amounts.Limits.Memory(), andRequest, check.Sentence(cmp.Or(need.Why, demandUnknown)))
-	if need.If != "" {
+	summary := fmt.Sprintf("Raise %s. %s", field, check.Sentence(cmp.Or(need.Why, demandUnknown)))
+	if need.If != "" { // the screen shows no changes for an alternative
 		summary = fmt.Sprintf("%s, raise %s to %s.", need.If, field, amounts.Limits.Memory())
 	}
 	r := fix.Change(c, k.Name, summary, amounts.Requests, amounts.Limits)

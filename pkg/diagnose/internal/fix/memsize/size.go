@@ -36,8 +36,14 @@ func StepOn(c *facts.Pod, limit uint64) uint64 {
 	if node := Allocatable(c); node > 0 {
 		step = min(step, max(2*min(limit, largest), RoundDown(node/2)))
 	}
-	return (step + Mi - 1) &^ (Mi - 1) // a limit such as 460M is no whole number of Mi
+	if isDecimal(limit) && step%Mi != 0 {
+		return step // a multiple of the limit, in the manifest's unit
+	}
+	return (step + Mi - 1) &^ (Mi - 1)
 }
+
+// isDecimal reports whether a size is a whole number of M, such as 460M, and not of Mi.
+func isDecimal(bytes uint64) bool { return bytes%1e6 == 0 && bytes%Mi != 0 }
 
 // Allocatable is the most memory that a node can offer the next pod, 0 if there is no known bound.
 func Allocatable(c *facts.Pod) uint64 {
@@ -67,9 +73,13 @@ func RoundDown(bytes uint64) uint64 { return bytes &^ (8*Mi - 1) }
 // Bytes is the memory in a resource list, 0 for none.
 func Bytes(list corev1.ResourceList) uint64 { return uint64(max(list.Memory().Value(), 0)) }
 
-// Quantity converts bytes to a quantity in binary units.
+// Quantity converts bytes to a quantity in binary units, unless only decimal ones give a whole number.
 func Quantity(bytes uint64) *resource.Quantity {
-	return resource.NewQuantity(int64(min(bytes, math.MaxInt64)), resource.BinarySI)
+	format := resource.BinarySI
+	if isDecimal(bytes) {
+		format = resource.DecimalSI
+	}
+	return resource.NewQuantity(int64(min(bytes, math.MaxInt64)), format)
 }
 
 // Text formats a measured size, in whole Mi between 10Mi and 10Gi.

@@ -95,6 +95,9 @@ func DescribeUnchecked(c *facts.Pod, findings []check.Finding, d *check.Draft) {
 	default:
 		withdraw("no memory problem; CPU throttling was not checked")
 		d.Title, d.Remedies = check.TitlePartlyChecked, nil // a lower limit is an option, not a fix
+		if slices.ContainsFunc(cputime.Containers(c), hasTooFewPeriods) {
+			d.Unread, d.UnreadFlag = "the CPU sample has too few CFS periods to judge throttling", "--sample=60s"
+		}
 		return
 	}
 	if c.Object.Status.Phase != corev1.PodRunning {
@@ -119,6 +122,11 @@ func memoryUnchecked(figures report.Figures) string {
 		return "OOM kills and memory pressure were not checked"
 	}
 	return "memory usage was not checked"
+}
+
+// hasTooFewPeriods reports whether a container was throttled in a sample that is too short to show how often.
+func hasTooFewPeriods(k cputime.Container) bool {
+	return slices.ContainsFunc(k.Levels, func(l *cputime.Level) bool { return l.Limited() && cputime.TooFew(l.Rate) })
 }
 
 // lacksPressure reports that a container's cpu.pressure was not read, although a parent shows that the kernel keeps it.

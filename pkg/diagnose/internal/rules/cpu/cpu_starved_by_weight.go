@@ -394,7 +394,7 @@ func (c *Pod) moreWeight(w Contention, whose string) check.Remedy {
 		r.Summary += " No value is suggested, because the container's demand was not measured."
 	} else if w.wants() > request.AsApproximateFloat64() {
 		want := cpulimit.Quantity(c.generousRequest(w))
-		r = fix.Change(c.Pod, w.Name, fmt.Sprintf("Raise requests.cpu%s to %s. Busy CPUs are shared in proportion to requests.", whose, &want), corev1.ResourceList{corev1.ResourceCPU: want}, nil)
+		r = fix.Change(c.Pod, w.Name, fmt.Sprintf("Raise requests.cpu%s. Busy CPUs are shared in proportion to requests.", whose), corev1.ResourceList{corev1.ResourceCPU: want}, nil)
 	}
 	r.Effect = "The scheduler does not overcommit requests, so a request is available under contention."
 	r.Warn(report.CautionSideEffect, "Other pods get less CPU time while the node is busy.")

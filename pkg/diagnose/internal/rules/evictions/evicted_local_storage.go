@@ -125,7 +125,7 @@ func moreStorage(c *facts.Pod, container, limit, otherwise string) check.Remedy 
 	if !ok || container == "" {
 		return check.Remedy{Summary: otherwise}.WithInstead("Keep fewer temporary files and logs in the container.")
 	}
-	return fix.Change(c, container, fmt.Sprintf("Raise limits.ephemeral-storage to %s. Demand above the current limit is unknown, so check usage afterwards.", size.String()), nil, corev1.ResourceList{corev1.ResourceEphemeralStorage: size})
+	return fix.Change(c, container, "Raise limits.ephemeral-storage. Demand above the current limit is unknown, so check usage afterwards.", nil, corev1.ResourceList{corev1.ResourceEphemeralStorage: size})
 }
 
 // asLimit is a limit of the kubelet's message as people write it: the kubelet adds up the

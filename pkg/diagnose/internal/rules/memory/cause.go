@@ -243,7 +243,7 @@ func unknownDemand(u full) cause {
 	case u.life >= 24*time.Hour && !u.finishes():
 		why.text, why.confidence = "An occasional spike or a slow leak", report.Possible
 	case u.shortRun():
-		why.text, why.confidence = fmt.Sprintf("%s: it was killed %s after it started", needs, check.Lasted(u.life)), report.Likely
+		why.text, why.confidence = needs+": it was killed soon after it started", report.Likely
 	case named:
 		why.text, why.confidence = needs, report.Likely
 	}

@@ -105,7 +105,7 @@ func sharedBuffers(u full) (cause, bool) {
 
 // needOfCache is the limit that holds a cache of a fixed size.
 func needOfCache(size uint64) *memsize.Need {
-	return &memsize.Need{Limit: memsize.RoundUp(size / 2 * 3), Why: fmt.Sprintf("that holds the %s, and half as much for the rest of the program.", memsize.Text(size))}
+	return &memsize.Need{Limit: memsize.RoundUp(size / 2 * 3), Why: fmt.Sprintf("it has to hold the %s, and half as much for the rest of the program.", memsize.Text(size))}
 }
 
 // cacheTooLarge: a cache fills the size that it is given. Half of the limit leaves the rest for connections, fragmentation and forks.
@@ -125,7 +125,7 @@ func cacheTooLarge(u full) (cause, bool) {
 			why.remedies = u.raise(memsize.Need{Limit: raised, Why: fmt.Sprintf("the cache cannot be smaller than %s.", memsize.Text(minimum))})
 			return why, true
 		}
-		goal := fmt.Sprintf("Raise limits.memory to %s, and give the cache half of it.", memsize.Quantity(raised))
+		goal := "Raise limits.memory, and give the cache half of it."
 		why.remedies = []check.Remedy{memsize.Apply(u.Profile, setting.Set(u.Profile, setting.Sized(flag.Setting, raised/2)), goal, raised)}
 		return why, true
 	}

@@ -58,10 +58,10 @@ func (u full) warnOfCap(r *check.Remedy, heap uint64) {
 // keepHeap raises the limit, and keeps a heap that would follow it at its present size. It is false if the setting has no known value.
 func (u full) keepHeap(heap profile.Heap, raised uint64) (check.Remedy, bool) {
 	size := heap.Bytes &^ (memsize.Mi - 1)
-	goal := fmt.Sprintf("Raise limits.memory to %s and keep the heap at %s, which leaves room for off-heap memory.", memsize.Quantity(raised), memsize.Text(size))
+	goal := fmt.Sprintf("Raise limits.memory and keep the heap at %s, which leaves room for off-heap memory.", memsize.Text(size))
 	edit, isPercentage := memsize.ScalePercentages(u.Profile, heap, u.limit, raised)
 	if isPercentage {
-		goal = fmt.Sprintf("Raise limits.memory to %s, and lower %s so that the heap stays at about %s.", memsize.Quantity(raised), heap.Flag.Name, memsize.Text(size))
+		goal = fmt.Sprintf("Raise limits.memory, and lower %s so that the heap stays at about %s.", heap.Flag.Name, memsize.Text(size))
 	} else {
 		edit = memsize.SetHeap(u.Profile, heap, size)
 	}
@@ -89,7 +89,7 @@ func (u full) raiseWithHeap(why string) (check.Remedy, bool) {
 	if tooLarge := node > 0 && raised > node; tooLarge || size <= heap.Bytes || !edit.Reliable() {
 		return check.Remedy{}, false
 	}
-	r := memsize.Apply(u.Profile, edit, fmt.Sprintf("Raise limits.memory to %s, and the heap to %s with it. %s", memsize.Quantity(raised), memsize.Text(size), why), raised)
+	r := memsize.Apply(u.Profile, edit, "Raise limits.memory, and the heap with it. "+why, raised)
 	r.Guessed = true
 	return r, true
 }

@@ -46,11 +46,14 @@ func heapTooLarge(u full) (cause, bool) {
 		return u.unseenHeap(), true
 	}
 	why := cause{reason: reasonHeapExceedsLimit, shortFix: "fit the heap to the limit", because: append(slices.Clip(u.Because), heap.Flag.Evidence)}
-	left := "nothing"
-	if heap.Bytes < u.limit {
-		left = "only " + memsize.Text(u.limit-heap.Bytes)
+	switch source := setting.Source(*heap.Flag); {
+	case heap.Bytes == u.limit:
+		why.text = source + " gives the whole limit to the heap"
+	case heap.Bytes > u.limit:
+		why.text = fmt.Sprintf("%s allows a heap of %s, more than the limit", source, memsize.Text(heap.Bytes))
+	default:
+		why.text = fmt.Sprintf("%s allows a heap of %s, which leaves only %s for off-heap memory", source, memsize.Text(heap.Bytes), memsize.Text(u.limit-heap.Bytes))
 	}
-	why.text = fmt.Sprintf("%s allows a heap of %s, which leaves %s for off-heap memory", setting.Source(*heap.Flag), memsize.Text(heap.Bytes), left)
 	mayBeOverridden := heap.Percent > 0 && u.UnreadOptions()
 	why.confidence = provenIf(u.CommandLineRead && !mayBeOverridden)
 
@@ -95,7 +98,7 @@ func (u full) unseenHeap() cause {
 		why.runDecides = true // a size needs a higher limit, and a percentage has to be lowered too
 	}
 	if why = u.withHeapFix(why, profile.Heap{}, choice); why.runDecides && !choice.Leads {
-		why.remedies[0].Warn(report.CautionPrecondition, "This does not help if the heap is a percentage of the limit.")
+		why.remedies[0].Warn(report.CautionPrecondition, "If the heap is a percentage of the limit, lower that percentage too.")
 	}
 	return why
 }
@@ -111,7 +114,7 @@ func (u full) withHeapFix(why cause, heap profile.Heap, choice memsize.Choice) c
 			why.shortFix, why.remedies = "raise the memory limit", u.raise(*cmp.Or(choice.Need, &memsize.Need{}))
 			return why
 		}
-		goal := fmt.Sprintf("Raise limits.memory to %s and cap the heap at %s.", memsize.Quantity(limit), memsize.Text(fits))
+		goal := "Raise limits.memory, and cap the heap to fit it."
 		why.remedies = []check.Remedy{memsize.Apply(u.Profile, memsize.SetHeap(u.Profile, heap, fits), goal, limit)}
 	} else {
 		choice.Edit = memsize.SetHeap(u.Profile, heap, fits)
@@ -142,7 +145,7 @@ func (u full) needOfHeap(heap uint64) *memsize.Need {
 	if heap/2 > u.limit && !touchedAtStart {
 		return &memsize.Need{Why: fmt.Sprintf("a ceiling of %s does not show how much the program needs, so let verify measure it.", memsize.Text(heap))}
 	}
-	return &memsize.Need{Limit: memsize.LimitForHeap(u.Profile, heap), Why: fmt.Sprintf("that holds the heap of %s and off-heap memory.", memsize.Text(heap))}
+	return &memsize.Need{Limit: memsize.LimitForHeap(u.Profile, heap), Why: "it has to hold the heap and off-heap memory."}
 }
 
 // offHeap: the heap ceiling fits, so the rest of the runtime needs more than it was left.
@@ -157,7 +160,7 @@ func offHeap(u full) (cause, bool) {
 	if u.Runtime.Name == program.Go { // a soft limit, which live data exceed
 		raised := memsize.StepOn(u.Pod, u.limit)
 		why.reason, why.text = reasonLiveHeap, fmt.Sprintf("Usage exceeded %s, so it is live data, not garbage", by)
-		goal := fmt.Sprintf("Raise limits.memory to %s, and GOMEMLIMIT with it.", memsize.Quantity(raised))
+		goal := "Raise limits.memory, and GOMEMLIMIT with it."
 		why.remedies = []check.Remedy{memsize.Apply(u.Profile, memsize.SetHeap(u.Profile, heap, memsize.HeapFor(program.Go, raised)).Raising(), goal, raised)}
 		why.remedies[0].Guessed = true
 		return why, true

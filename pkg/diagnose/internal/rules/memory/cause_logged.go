@@ -29,7 +29,7 @@ func savedDataSet(u full) (cause, bool) {
 		text:       fmt.Sprintf("Redis loads a saved data set of %s, whatever its maxmemory is", memsize.Text(size)),
 		because:    []report.Evidence{u.LastLog().Evidence(m, "the memory that the data set needed when it was saved")},
 		arithmetic: fmt.Sprintf("%s + 25%% ≈ %s", memsize.Text(size), memsize.Text(need)),
-		remedies:   u.raise(memsize.Need{Limit: need, Why: "that holds the data set. A snapshot under writes needs more."}),
+		remedies:   u.raise(memsize.Need{Limit: need, Why: "it has to hold the data set. A snapshot under writes needs more."}),
 	}, true
 }
 
@@ -45,7 +45,7 @@ func measuredForkCopy(u full) (cause, bool) {
 	if len(u.processes) == 0 && copied > u.limit/5*3 { // more than forkCopy assumes without the sizes of the processes
 		need := memsize.WithHeadroom(u.limit + copied)
 		why.arithmetic = fmt.Sprintf("%s + %s + 25%% ≈ %s", memsize.Text(u.limit), memsize.Text(copied), memsize.Text(need))
-		why.remedies = u.raise(memsize.Need{Limit: need, Why: "that holds the data set and those copies."})
+		why.remedies = u.raise(memsize.Need{Limit: need, Why: "it has to hold the data set and those copies."})
 	}
 	return why, true
 }

@@ -34,7 +34,7 @@ func forkCopy(u full) (cause, bool) {
 	} else {
 		return cause{}, false
 	}
-	advice := "that holds a full copy for each process."
+	advice := "it has to hold a full copy for each process."
 	if u.Runtime.Name == program.Redis {
 		advice = "a snapshot or AOF rewrite can need twice the data set."
 	}
@@ -190,7 +190,7 @@ func workersPerCPU(u full) (cause, bool) {
 	choice := memsize.Choice{Edit: setting.Set(p, setting.Option{Setting: s, Value: fmt.Sprint(want)}), Leads: counted, Need: &memsize.Need{},
 		Goal: fmt.Sprintf("Run %s, for the CPUs that the container can use.", check.Plural(want, "worker")), If: fmt.Sprintf("If the app needs all %d workers", w.workers)}
 	if w.each > 0 {
-		choice.Need = &memsize.Need{Limit: memsize.WithHeadroom(w.workers*w.each + w.parent), Why: fmt.Sprintf("that holds %d workers.", w.workers)}
+		choice.Need = &memsize.Need{Limit: memsize.WithHeadroom(w.workers*w.each + w.parent), Why: fmt.Sprintf("it has to hold %d workers.", w.workers)}
 	}
 	why.remedies = choice.Remedies(p)
 	return why, true
@@ -214,7 +214,7 @@ func manyWorkers(u full) (cause, bool) {
 		// They were killed while they grew, so their sizes are a lower bound.
 		all := memsize.WithHeadroom(w.workers*w.each + w.parent)
 		if measured := w.grown && known && all > u.limit; measured || all > memsize.StepOn(u.Pod, u.limit) {
-			need = memsize.Need{Limit: all, Why: fmt.Sprintf("that holds %d workers.", w.workers)}
+			need = memsize.Need{Limit: all, Why: fmt.Sprintf("it has to hold %d workers.", w.workers)}
 			why.arithmetic = fmt.Sprintf("%d × %s + %s + 25%% ≈ %s", w.workers, memsize.Text(w.each), memsize.Text(w.parent), memsize.Text(all))
 		}
 	}

@@ -130,7 +130,7 @@ func jvmIgnoresLimit(u full) (cause, bool) {
 	capped := memsize.SetHeap(u.Profile, profile.Heap{}, heap)
 	if raised := memsize.StepOn(u.Pod, u.limit); !u.capLeads(0, heap) && !u.servedLong() {
 		larger := u.HeapFor(raised)
-		goal := fmt.Sprintf("Raise limits.memory to %s and cap the heap at %s. Without a cap, it would fill any limit.", memsize.Quantity(raised), memsize.Text(larger))
+		goal := "Raise limits.memory and cap the heap. Without a cap, the heap would fill any limit."
 		why.shortFix = "raise the limit, cap the heap"
 		why.remedies = []check.Remedy{memsize.Apply(u.Profile, memsize.SetHeap(u.Profile, profile.Heap{}, larger), goal, raised), capped.Instead(memsize.StayAt(u.limit)), upgrade}
 		why.remedies[0].Guessed = true

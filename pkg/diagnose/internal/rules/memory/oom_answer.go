@@ -69,7 +69,7 @@ func oomHow(c *facts.Pod, v oomVerdict) string {
 // killedAt says what a container lost at a limit, and how often.
 func killedAt(c *facts.Pod, v oomVerdict, limit string) string {
 	k, end := v.container, v.container.End()
-	n, counted := deaths(c, v)
+	n := killsInHeadline(c, v)
 	firstRun := end == nil && k.Running() && k.Status.RestartCount == 0
 	inferred := v.confidence == report.Likely && !v.logged() && c.GroupsErr != nil
 	switch {
@@ -79,7 +79,7 @@ func killedAt(c *facts.Pod, v oomVerdict, limit string) string {
 		return "hit " + limit + " in an earlier run"
 	case livesOn(c, v):
 		return "lost " + killsText(lostProcesses(c, k)) + " at " + limit
-	case counted && n > 1:
+	case n > 0:
 		text := fmt.Sprintf("hit %s %d times", limit, n)
 		if processes := oomOf(c).Slice.Killed(); processes != nil && *processes > n && len(oomVictims(c, oomOf(c))) == 1 { // each took several
 			text += ", killing " + killsText(*processes)
@@ -93,6 +93,15 @@ func killedAt(c *facts.Pod, v oomVerdict, limit string) string {
 		return "most likely hit " + limit
 	}
 	return "hit " + limit
+}
+
+// killsInHeadline is the number of times that the container was killed at its own or its pod's limit, if that is known and more than one.
+func killsInHeadline(c *facts.Pod, v oomVerdict) uint64 {
+	endedAtOwnLimit := (v.limit == limitContainer || v.limit == limitPod) && !v.earlier && !livesOn(c, v)
+	if n, counted := deaths(c, v); endedAtOwnLimit && counted && n > 1 {
+		return n
+	}
+	return 0
 }
 
 // mayBeOfLastRun reports whether a kill that the status does not show may have happened during the container's last run.

@@ -160,7 +160,7 @@ func fillFigure(c *facts.Pod, v oomVerdict) (report.Figure, bool) {
 	return report.Figure{Name: "memory", Share: &share, Text: fmt.Sprintf("%s %s (%s)", memsize.PartOf(largest, f.limit), when, what)}, true
 }
 
-// killTimes are the last few kills, and how many came before them.
+// killTimes lists the times of the kills, or only the last one if there are too many or some have no time.
 func killTimes(c *facts.Pod, v oomVerdict) string {
 	const maxShown = 4
 	var at []time.Time
@@ -181,16 +181,11 @@ func killTimes(c *facts.Pod, v oomVerdict) string {
 		return ""
 	}
 	at = at[max(0, len(at)-maxShown):]
-	text := c.Clocks(at)
 	minutes := slices.CompactFunc(slices.Clone(at), func(a, b time.Time) bool { return a.Truncate(time.Minute).Equal(b.Truncate(time.Minute)) })
-	if n, ok := deaths(c, v); ok && len(minutes) < len(at) { // a time stands for several kills
-		text += fmt.Sprintf(", %s in total", check.Times(n))
-	} else if ok && n > uint64(len(at)) {
-		text += fmt.Sprintf(", and %s earlier", check.Times(n-uint64(len(at))))
-	} else if s := v.container.Status; !ok && s != nil && int(s.RestartCount) > len(at) {
-		text += fmt.Sprintf("; %d restarts in total", s.RestartCount)
+	if timesKilled(c, v) > uint64(len(minutes)) {
+		return "last at " + c.Clocks(at[len(at)-1:])
 	}
-	return text
+	return c.Clocks(at)
 }
 
 // killCourse is the timeline of the kills in the kernel log, up to the time of collection.

@@ -97,6 +97,7 @@ func oomFinding(c *facts.Pod, v oomVerdict) (check.Finding, bool) {
 	}
 	f.Arithmetic = killArithmetic(e)
 	f.Headline, f.Figures, f.Course = oomHeadline(c, v), oomFigures(c, v), killCourse(c, v)
+	f.KillsInHeadline = killsInHeadline(c, v)
 	explainVictim(c, &f, v)
 	f.Because = append(f.Because, apartFromEviction(c, v)...)
 	f.Past = runningSinceKill(c, v) != ""

@@ -118,7 +118,8 @@ func reserved(p *profile.Profile, limit, peak uint64) (uint64, bool) {
 func (s sizing) describe(c *facts.Pod, f *check.Finding) {
 	k := s.container
 	share := min(float64(s.peak.Bytes)/float64(s.limit), 1)
-	uptime := check.Lasted(max(c.Snap.Manifest().CapturedAt.Sub(k.Status.State.Running.StartedAt.Time), 0))
+	running := max(c.Snap.Manifest().CapturedAt.Sub(k.Status.State.Running.StartedAt.Time), 0)
+	uptime := check.Lasted(running)
 	text := fmt.Sprintf("%s of limits.memory: %s", memsize.Text(s.peak.Bytes), k.Resources.Limits.Memory())
 	if len(c.Containers()) > 1 {
 		text += " in " + k.Name
@@ -131,8 +132,10 @@ func (s sizing) describe(c *facts.Pod, f *check.Finding) {
 	if s.enough == 0 {
 		return
 	}
-	enough := memsize.Quantity(s.enough)
-	f.Figures = append(f.Figures, report.Figure{Name: "sizing", Text: fmt.Sprintf("a limit of %s is enough, if the last %s included peak load", enough, uptime)})
+	if running >= 24*time.Hour { // a shorter run can miss the daily peak, so only -o wide has its advice
+		enough := memsize.Quantity(s.enough)
+		f.Figures = append(f.Figures, report.Figure{Name: "sizing", Text: fmt.Sprintf("a limit of %s is enough, if the last %s included peak load", enough, uptime)})
+	}
 	r := settleOn(c, k, s.peak.Bytes, s.enough)
 	f.Remedies = []check.Remedy{memsize.Warn(r, "The peak covers only %s of uptime, so wait until the workload has seen its highest load.", uptime)}
 }

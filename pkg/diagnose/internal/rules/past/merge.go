@@ -5,6 +5,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/prometheus"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -127,7 +128,7 @@ func withoutPodCommands(findings []check.Finding) {
 	for _, f := range findings {
 		for i, r := range f.Remedies {
 			if r.Intent != nil {
-				f.Remedies[i] = check.Remedy{Summary: r.Summary + " Make the change where the pod is defined: it no longer exists.", Effect: r.Effect, Alternative: r.Alternative, Guessed: r.Guessed}
+				f.Remedies[i] = check.Remedy{Summary: fix.SummaryWithValues(r) + " Make the change where the pod is defined: it no longer exists.", Effect: r.Effect, Alternative: r.Alternative, Guessed: r.Guessed}
 			}
 		}
 	}
