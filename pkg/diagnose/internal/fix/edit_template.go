@@ -55,7 +55,7 @@ func EditTemplate(pod *facts.Pod, w *facts.Workload, patch TemplatePatch, r chec
 	held := "its updateStrategy does not replace them all"
 	if w.Deployment != nil {
 		pending := pendingInRollout(pod)
-		if len(pending.Fields) == 0 {
+		if len(pending.Fields) == 0 && !pending.Unseen {
 			next := followUpOf(pod, w)
 			r.Summary, r.Steps, r.Cautions = check.Sentences(r.Summary, next.why), r.Steps.Then(next.steps), r.Cautions.And(next.cautions)
 			return r
