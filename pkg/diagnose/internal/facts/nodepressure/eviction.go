@@ -158,14 +158,14 @@ func nameSubject(c *facts.Pod, t *Eviction) {
 	var found []string
 	switch {
 	case t.Kind == eviction.EmptyDirLimit && t.Volume == "":
+		var limit string
 		for _, v := range c.Object.Spec.Volumes {
 			if v.EmptyDir != nil && same(v.EmptyDir.SizeLimit) {
-				found = append(found, v.Name)
-				t.Limit = v.EmptyDir.SizeLimit.String()
+				found, limit = append(found, v.Name), v.EmptyDir.SizeLimit.String()
 			}
 		}
 		if len(found) == 1 {
-			t.Volume = found[0]
+			t.Volume, t.Limit = found[0], limit
 		}
 	case t.Kind == eviction.ContainerStorageLimit && t.Container == "":
 		for _, k := range c.Containers() {

@@ -174,6 +174,9 @@ func evictionsFamily() bundletest.Family {
 		{Name: "an emptyDir volume over its limit", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.WithStatus(`Usage of EmptyDir volume "scratch" exceeds the limit "1Gi". `), withVolume("scratch", "1Gi")),
 			Want: []string{local}, Reason: "EmptyDirSizeLimit", Edits: []string{"emptyDir.sizeLimit=2Gi"},
 			Has: details{Values: []string{"scratch sizeLimit 1Gi"}, Evidence: []string{"spec.volumes[1].emptyDir.sizeLimit=1Gi"}}, Wording: bundletest.InEvidence},
+		{Name: "an unnamed emptyDir volume, one of two", On: bundletest.OOMPod,
+			Edit: bundletest.InOrder(bundletest.WithStatus("The node was low on resource: EmptyDir."), withVolume("scratch", "1Gi"), withVolume("spool", "3Gi")),
+			Want: []string{local}, Reason: "EmptyDirSizeLimit", HasNot: details{Values: []string{"2Gi"}}},
 		{Name: "an emptyDir volume that the spec no longer has", On: bundletest.OOMPod, Edit: bundletest.WithStatus(`Usage of EmptyDir volume "scratch" exceeds the limit "1Gi". `), Want: []string{local}},
 		{Name: "a container over its limit", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.WithStatus(`Container app exceeded its local ephemeral storage limit "2Gi". `), func(b *bundletest.Bundle) {
 			b.Container("app").Resources.Limits["ephemeral-storage"] = bundletest.Amounts("x", "2Gi")["x"]
