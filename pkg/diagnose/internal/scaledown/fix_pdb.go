@@ -144,6 +144,7 @@ func (o *Overlay) allowOne(pdb *policyv1.PodDisruptionBudget, held []*corev1.Pod
 	if !scaled {
 		stay := max(0, int64(s.CurrentHealthy)-1)
 		spec = map[string]any{"maxUnavailable": nil, "minAvailable": stay}
+		fix.Action = fmt.Sprint("minAvailable ", stay)
 		fix.Cautions = report.Warn(report.CautionDataLoss, "A pod without a controller is not recreated.").
 			Warn(report.CautionNote, "The selected pods have no scalable controller, so only an integer minAvailable works.")
 		allows = max(0, int64(s.CurrentHealthy)-stay)
