@@ -1,5 +1,3 @@
-// Package diagnose answers questions about a snapshot. It is the driver of the rules below internal/rules: each
-// question becomes a [check.Question], which runs and combines rules, checks fixes, ranks findings and builds the answer.
 package diagnose
 
 import (

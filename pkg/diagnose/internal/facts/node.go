@@ -1,5 +1,3 @@
-// Package facts has observations of a pod, node or cluster: API objects, node files, and the kubelet's settings and counters, each with
-// its source, and with a gap for what could not be read. It builds no finding and no fix.
 package facts
 
 import (

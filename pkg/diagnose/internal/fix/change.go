@@ -1,5 +1,3 @@
-// Package fix builds the fix of a pod as an edit of the object that the pod comes from, checks the pod that results, and derives
-// the changes and the undo of any fix from its edits. Rules call [Change] and its variants; the driver calls [CheckChange].
 package fix
 
 import (

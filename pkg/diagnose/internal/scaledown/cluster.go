@@ -1,6 +1,3 @@
-// Package scaledown holds the facts that the rules of Karpenter, of the Cluster Autoscaler and of drains share:
-// nodes with their pods and events, who manages each node, where its pods fit, and what their
-// PodDisruptionBudgets allow.
 package scaledown
 
 import (

@@ -1,0 +1,14 @@
+// Package diagnose answers questions about a snapshot. It is the driver of the rules below internal/rules: each
+// question becomes a [check.Question], which runs and combines rules, checks fixes, ranks findings and builds the answer.
+//
+// These concepts have one owner each:
+//
+//   - Which failed reads make a report incomplete: incomplete.go. check.Incomplete then withdraws the all-clear.
+//   - What is new after the files of plan -f: plan_files.go, which runs the rules on a plan.Change.
+//   - Whether an applied fix worked: package watch, which watch.go drives and package watchtest tests on simulated timelines.
+//   - Which pods --wait records, and when it ends: [Wait].
+//   - The usual duration of a state that ends by itself: package passing.
+//   - The messages of other programs: the tables of package signatures.
+//   - Whether a container is short of CPU, as the cause of a failed probe: cpuShortage in rules/termination.
+//   - The connection flags in commands: report.Report.Connect, which package cli calls.
+package diagnose

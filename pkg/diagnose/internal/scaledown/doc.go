@@ -1,0 +1,14 @@
+// Package scaledown holds the facts that the rules of Karpenter, of the Cluster Autoscaler and of drains share:
+// nodes with their pods and events, who manages each node, where its pods fit, and what their
+// PodDisruptionBudgets allow.
+//
+// These concepts have one owner each:
+//
+//   - Whether Cluster Autoscaler removes a node, and where its groups settle: [Groups]. For Karpenter, it is verdict in rules/karpenter.
+//   - The fixes of a blocker, each with its risk: the files fix_*.go, which blocker_table.go names.
+//   - The cluster after edits, and what they save: [Overlay] and [Judge]. plan.Planner searches for those edits.
+//   - Where a managed object is edited: [ToWriter].
+//   - The advice for an operator's PodDisruptionBudget, and the injector of a volume: operators.go and [InjectorOf].
+//   - Every fix of disruption budgets, and the week that it shows: [BudgetPatch] and [WithBudgets].
+//   - Whether turnover is so high that no fix may add evictions: package turnover, asked through Churns.
+package scaledown
