@@ -54,7 +54,7 @@ var catalogue = []Entry{
 		Title: "the node ran out of memory", ShortFix: "set memory limits",
 		Reasons: "OOMKilled SystemOOM"},
 	{Code: "numa-constrained-oom", Group: GroupMemory, Severity: Critical, Role: RoleCause, State: "OOM-killed",
-		Title: "the container's NUMA nodes ran out of memory", ShortFix: "allow more NUMA nodes",
+		Title: "the NUMA nodes of a restricted container ran out of memory", ShortFix: "allow more NUMA nodes",
 		Reasons: "OOMKilled SystemOOM"},
 	{Code: "service-memory-limit-oom", Group: GroupMemory, Severity: Critical, Role: RoleCause, State: "OOM-killed",
 		Title: "a system service was OOM-killed at its cgroup's limit", ShortFix: "reserve more memory",

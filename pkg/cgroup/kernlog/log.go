@@ -65,6 +65,7 @@ type Kill struct {
 	// InvokedBy is the name of the task whose allocation failed, not the victim.
 	InvokedBy string
 	// InvokedIn is the last element of that task's cgroup, which kernels up to 4.20 print in the second line of a report.
+	// For later kernels, it is set only with ConstraintCpuset.
 	InvokedIn string
 
 	Constraint  Constraint

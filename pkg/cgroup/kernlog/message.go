@@ -21,13 +21,13 @@ func parseHeader(text []byte) (comm string, ok bool) {
 
 // oomKill is the line "oom-kill:constraint=…" that ends a report.
 type oomKill struct {
-	constraint            Constraint
-	nodemask, memsAllowed string
-	global                bool
-	oomMemcg, taskMemcg   string
-	task                  string
-	pid, uid              int64
-	complete              bool // all fields were there
+	constraint                    Constraint
+	nodemask, cpuset, memsAllowed string
+	global                        bool
+	oomMemcg, taskMemcg           string
+	task                          string
+	pid, uid                      int64
+	complete                      bool // all fields were there
 }
 
 // parseOOMKill reads the text behind "oom-kill:constraint=". The names of cgroups and of
@@ -63,10 +63,10 @@ func parseOOMKill(text []byte) oomKill {
 	return k
 }
 
-// cutMems skips the name of the cpuset, reads mems_allowed, and returns what
+// cutMems reads the name of the cpuset and mems_allowed, and returns what
 // follows the comma behind it.
 func (k *oomKill) cutMems(text []byte) ([]byte, bool) {
-	phrase := []byte(",mems_allowed=")
+	phrase, whole := []byte(",mems_allowed="), text
 	for {
 		_, rest, ok := bytes.Cut(text, phrase)
 		if !ok {
@@ -78,7 +78,7 @@ func (k *oomKill) cutMems(text []byte) ([]byte, bool) {
 		}
 		after := rest[i:]
 		if i > 0 && rest[i-1] == ',' && (bytes.HasPrefix(after, []byte("oom_memcg=")) || bytes.HasPrefix(after, []byte("global_oom"))) {
-			k.memsAllowed = string(rest[:i-1])
+			k.cpuset, k.memsAllowed = string(whole[:len(whole)-len(rest)-len(phrase)]), string(rest[:i-1])
 			return after, true
 		}
 		text = rest

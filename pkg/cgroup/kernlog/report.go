@@ -246,6 +246,9 @@ func (p *parser) oomKill(number int, h *head, k oomKill) {
 	p.open, p.section = nil, sectionNone
 	r.hasOOMKill = true
 	r.Constraint, r.Nodemask, r.MemsAllowed, r.Global = k.constraint, k.nodemask, k.memsAllowed, k.global
+	if k.constraint == ConstraintCpuset {
+		r.InvokedIn = k.cpuset
+	}
 	if k.taskMemcg != "" {
 		r.TaskMemcg = k.taskMemcg
 	}

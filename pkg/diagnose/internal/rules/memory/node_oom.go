@@ -24,7 +24,7 @@ import (
 )
 
 func init() {
-	nodeRule(nodeOOM, report.NodeOOM, report.NodeAllocatableOOM, report.ServiceMemoryLimitOOM)
+	nodeRule(nodeOOM, report.NodeOOM, report.NodeAllocatableOOM, report.NUMAConstrainedOOM, report.ServiceMemoryLimitOOM)
 }
 
 // nodeOOM speaks on the node's report of memory that ran out above the pods: of
@@ -37,8 +37,8 @@ func nodeOOM(n *facts.Node) []check.Finding {
 		return nil
 	}
 	kills := killsAbovePods(n)
-	return slices.Concat(dated(n, kills.own, ownLimitOOM(n, kills.own)...), dated(n, kills.global, globalOOM(n, kills.global, len(kills.own) > 0)...),
-		dated(n, kills.limited, allocatableOOM(n, kills.limited)...), serviceOOM(n, kills.services))
+	return slices.Concat(dated(n, kills.own, ownLimitOOM(n, kills.own)...), dated(n, kills.global, globalOOM(n, kills.global, len(kills.own)+len(kills.numa) > 0)...),
+		dated(n, kills.limited, allocatableOOM(n, kills.limited)...), dated(n, kills.numa, numaOOMOfNode(n, kills.numa)...), serviceOOM(n, kills.services))
 }
 
 // dated says in findings when the last of their kills was.
@@ -101,8 +101,8 @@ func confidenceOf(kills []nodeKill) report.Confidence {
 }
 
 // aboveKills are the kills that no pod's limit explains: at no limit, at that of a container which the node is, at that of all
-// pods or a QoS class, at a service's.
-type aboveKills struct{ global, own, limited, services []nodeKill }
+// pods or a QoS class, at a service's, on full NUMA nodes.
+type aboveKills struct{ global, own, limited, services, numa []nodeKill }
 
 func killsAbovePods(n *facts.Node) (out aboveKills) {
 	log, err := n.KernelLog()
@@ -121,8 +121,7 @@ func killsAbovePods(n *facts.Node) (out aboveKills) {
 		}
 		level := cgroup.ParsePath(k.OOMMemcg).Level
 		isGlobal := k.OOMMemcg == "" && (k.Global || k.Constraint == kernlog.ConstraintNone)
-		confined := k.Constraint == kernlog.ConstraintCpuset || k.Constraint == kernlog.ConstraintMemoryPolicy
-		if confined || !isGlobal && (k.OOMMemcg == "" || level == cgroup.Pod || level == cgroup.Container) {
+		if !isGlobal && (k.OOMMemcg == "" || level == cgroup.Pod || level == cgroup.Container) {
 			continue
 		}
 		above++
@@ -149,6 +148,8 @@ func killsAbovePods(n *facts.Node) (out aboveKills) {
 			above-- // a container or service of the host
 		case kill.unsure && !fits:
 			foreign++
+		case isNUMAConstrained(k):
+			out.numa = append(out.numa, kill)
 		case isService:
 			out.services = append(out.services, kill)
 		case !isGlobal && level == cgroup.Other:

@@ -61,7 +61,7 @@ func oomHow(c *facts.Pod, v oomVerdict) string {
 		}
 		return "the node ran out of memory"
 	case limitNUMA:
-		return "the container's allowed NUMA nodes ran out of memory"
+		return numaOOMOf(c.Node, v.last()).headline()
 	}
 	return "the available data does not show which memory limit was reached"
 }

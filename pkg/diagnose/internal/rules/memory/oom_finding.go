@@ -87,7 +87,8 @@ func oomFinding(c *facts.Pod, v oomVerdict) (check.Finding, bool) {
 			f.Summary = fmt.Sprintf("%s was OOM-killed because its node %s, which all pods and services share%s%s. No pod or container limit was reached.", what, l.met(), counts, when)
 		}
 	case limitNUMA:
-		f.Summary = fmt.Sprintf("%s was OOM-killed because its allowed NUMA nodes ran out of memory%s%s: %s.", what, counts, when, v.why)
+		o := numaOOMOf(c.Node, v.last())
+		f.Summary = fmt.Sprintf("%s was OOM-killed because %s%s%s. %s.", what, o.headline(), counts, when, o.cause())
 	}
 	f.Because = append(f.Because, v.because...)
 	f.Because = append(f.Because, source...)
@@ -115,6 +116,9 @@ func oomFinding(c *facts.Pod, v oomVerdict) (check.Finding, bool) {
 				Effect:  "The kernel picks the victim from all containers in the pod by usage and oom_score_adj, so the killed container may not be the one that grew.",
 			})
 		}
+	case v.limit == limitNUMA:
+		o := numaOOMOf(c.Node, v.last())
+		f.Figures, f.Remedies = append(report.Figures{report.FigureCause.Row(o.cause())}, f.Figures...).Top(report.MaxFigures), o.remedies()
 	default:
 		f.Remedies = oomRemedies(c, v)
 	}
@@ -294,17 +298,10 @@ func killArithmetic(e oomEvidence) string {
 func oomRemedies(c *facts.Pod, v oomVerdict) []check.Remedy {
 	switch v.limit {
 	case limitAllocatable:
-		return []check.Remedy{{
-			Summary: "Bring the memory limits of this node's pods closer to their requests.",
-			Instead: []string{"Move some pods to other nodes."},
+		return append(requestHeld(c, v), check.Remedy{
+			Summary: "Raise the memory requests of this node's pods to their peak usage, so that the scheduler puts fewer of them on one node.",
 			Effect:  "The kubepods limit is capacity minus kubeReserved and systemReserved. The kubelet did not evict in time.",
-		}}
-	case limitNUMA:
-		return []check.Remedy{{
-			Summary: "Allow the pod to use memory on more NUMA nodes.",
-			Instead: []string{"Reduce the pod's memory usage."},
-			Effect:  "A pinned pod cannot use free memory on other NUMA nodes.",
-		}}
+		}, check.Instead("Move some pods to other nodes."))
 	default:
 		if l, ok := findOwnLimit(c, v); ok {
 			return slices.Concat(limitFirst(c, v), ownLimitRemedies(c.Node, l))

@@ -3,7 +3,6 @@ package memory
 import (
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/noderes/kubectl-noderes/pkg/cgroup/kernlog"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -69,10 +68,7 @@ func oomReason(c *facts.Pod, v oomVerdict) report.Reason {
 		}
 		return reasonNodeMemory
 	case limitNUMA:
-		if v.last().Constraint == kernlog.ConstraintMemoryPolicy {
-			return reasonMemoryPolicy
-		}
-		return reasonCpusetMems
+		return numaOOMOf(c.Node, v.last()).reason
 	}
 	return ""
 }
