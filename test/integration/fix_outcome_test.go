@@ -108,6 +108,8 @@ func setUps() map[string]setUp {
 		"cronjob": {workload: `{apiVersion: batch/v1, kind: CronJob, metadata: {name: web}, spec: {schedule: "@yearly", jobTemplate: {spec: ` + jobSpec("Never") + `}}}`,
 			after: "kubectl create job second --from=cronjob/web", limit: "1Gi"},
 
+		"podlevel": {workload: strings.Replace(apps("Deployment", "", "", "{}"), "nodeSelector:", "resources: "+usual+", nodeSelector:", 1), limit: "1Gi"},
+
 		"bare-resized":      {workload: bare("", podSpec(usual, "")), limit: "1Gi"},
 		"bare-no-rbac":      {workload: bare("", podSpec(usual, "")), role: "no-resize", limit: "1Gi", outcome: "notChecked", reason: "NodeUnreadable"},
 		"bare-debugged":     {workload: bare(unresizable, podSpec(usual, "")), before: "kubectl debug web --image=app.invalid/debug --profile=general", limit: "1Gi"},

@@ -120,7 +120,11 @@ func setStatus(pod *corev1.Pod, killed bool) {
 }
 
 func memoryLimit(pod *corev1.Pod) *resource.Quantity {
-	return pod.Spec.Containers[0].Resources.Limits.Memory()
+	own := pod.Spec.Containers[0].Resources.Limits.Memory()
+	if own.IsZero() && pod.Spec.Resources != nil {
+		return pod.Spec.Resources.Limits.Memory()
+	}
+	return own
 }
 
 func isReady(pod *corev1.Pod) bool {

@@ -273,6 +273,14 @@ func hasNoLimit(c *facts.Pod, k facts.Container) bool {
 	return k.Name != "" && len(memcg.OwnLimits(k)) == 0 && (!limited || limit == 0)
 }
 
+// boundByPodLimit reports whether the container's only memory limit is a pod-level one that fits on its node.
+func boundByPodLimit(c *facts.Pod, k facts.Container) bool {
+	_, whose := c.LimitField(k.Name, corev1.ResourceMemory)
+	limit, _ := c.MemoryLimit()
+	node := nodeMemory(c)
+	return whose == facts.PodLimit && (node == 0 || limit <= node)
+}
+
 // podUnlimited says whether the pod's cgroup was read to have no limit.
 func podUnlimited(c *facts.Pod) bool {
 	l, err := c.Groups.Pod.MemoryMax()
@@ -320,6 +328,8 @@ func limitFromCounters(c *facts.Pod, e oomEvidence, v *oomVerdict) {
 	case !hasTree && !hasLocal && ended != nil && ended.Reason == facts.ReasonOOMKilled && len(memcg.OwnLimits(k)) > 0 && !beyondNode(c, k) && !e.covers(ended):
 		// The limits above it are the sum of such limits, or all that pods may have.
 		v.limit, v.confidence, v.why = limitContainer, report.Likely, "the runtime reported an OOM kill, and the container's limit is the first that applies"
+	case !hasTree && !hasLocal && ended != nil && ended.Reason == facts.ReasonOOMKilled && boundByPodLimit(c, k) && !e.covers(ended):
+		v.limit, v.confidence, v.why = limitPod, report.Likely, "the runtime reported an OOM kill, and the pod-level limit is the first that applies"
 	case !hasTree && !hasLocal && ended != nil && ended.Reason == facts.ReasonOOMKilled && (hasNoLimit(c, k) || beyondNode(c, k)) && !e.covers(ended):
 		v.limit, v.confidence, v.why = limitNode, report.Likely, "neither the container nor the pod has a reachable limit"
 		if beyondNode(c, k) {

@@ -53,6 +53,14 @@ var oomLimitCodes = []report.Code{
 	report.NestedCgroupOOM, report.InitContainerOOM, report.OOMCauseUnproven, report.ContainerStartOOM, report.MemoryHealthy,
 }
 
+// onlyPodLimit leaves the API objects of a pod whose container has no limit of its own.
+func onlyPodLimit(limit string) func(*bundletest.Bundle) {
+	return bundletest.InOrder(bundletest.OnlyAPI, bundletest.WithEnd("app", facts.ReasonOOMKilled, 137), func(b *bundletest.Bundle) {
+		b.Container("app").Resources, b.Status("app").Resources = corev1.ResourceRequirements{}, nil
+		b.Pod().Spec.Resources = &corev1.ResourceRequirements{Requests: bundletest.Amounts("memory", "128Mi"), Limits: bundletest.Amounts("memory", limit)}
+	})
+}
+
 // oomLimits tells apart which limit an OOM met.
 func oomLimitsFamily() bundletest.Family {
 	container := "container-memory-limit-oom@app proven"
@@ -96,6 +104,9 @@ func oomLimitsFamily() bundletest.Family {
 
 		{Name: "a pod-level limit, two containers", On: bundletest.PodLimitPod, Want: []string{"pod-memory-limit-oom@a proven", "pod-memory-limit-oom@b proven"},
 			Reason: "PodLimit", Edits: []string{"limits.memory=640Mi", "requests.memory=160Mi"}, Has: details{Values: []string{"160Mi 167772160"}}},
+		{Name: "a pod-level limit by the status alone", On: bundletest.OOMPod, Edit: onlyPodLimit("256Mi"), Want: []string{"pod-memory-limit-oom@app likely"},
+			Reason: "PodLimit", Edits: []string{"limits.memory=1Gi", "requests.memory=256Mi"}},
+		{Name: "a pod-level limit above the node's memory", On: bundletest.OOMPod, Edit: onlyPodLimit("1Ti"), Loose: true, Not: []string{"pod-memory-limit-oom@app likely"}},
 		{Name: "a pod-level limit by the counters", On: bundletest.PodLimitPod, Edit: withoutLog, Want: []string{"pod-memory-limit-oom@a proven", "pod-memory-limit-oom@b proven"}},
 		{Name: "the sum of app and sidecar", On: bundletest.SidecarPod, Edit: bundletest.InOrder(withoutLog, withPodEvents(counted{"oom": 2, "oom_kill": 2}, counted{"oom": 2}), sidecarDied),
 			Want: []string{"pod-memory-limit-oom@proxy proven"}},
