@@ -36,6 +36,7 @@ type scene struct {
 	nodeLabels string
 	configz    string
 	gaps       string
+	server     string // its version
 	ask        func(*facts.Pod) check.Remedy
 
 	// edits are a line each; command says whether there is one to paste.
@@ -116,7 +117,7 @@ func (s scene) snapshot(t *testing.T) *snapshot.Snapshot {
 		lists[name] = items
 	}
 	lists["pods"], lists["nodes"] = pod+","+lists["pods"], node+","+lists["nodes"]
-	files := fstest.MapFS{"bundle.json": {Data: []byte(`{"formatVersion":1,"capturedAt":"2026-12-10T12:00:00Z"}`)},
+	files := fstest.MapFS{"bundle.json": {Data: []byte(`{"formatVersion":1,"server":"` + s.server + `","capturedAt":"2026-12-10T12:00:00Z"}`)},
 		"nodes/n/configz.json": {Data: []byte(`{"kubeletconfig":{` + s.configz + `}}`)}}
 	if strings.Contains(s.configz, staticCPUs) {
 		machine := bundletest.OnMachine(bundletest.Adjacent(8, 2, 8, 8), nil, "0-7", nil)(t)
@@ -445,5 +446,23 @@ func TestRestart(t *testing.T) {
 		"unready":    {metadata: ofStatefulSet, ask: restart, edits: []string{deleteWeb0}, command: true},
 		"bare":       {ask: restart, edits: []string{`create Pod/web-0-2 {"metadata":{"name":"web-0-2"}}`}, command: true},
 		"static":     {metadata: "annotations: {kubernetes.io/config.mirror: x},", ask: restart, outcome: "none", says: "manifest"},
+	})
+}
+
+func TestLimitRangerChecksOnlyWhatAResizeChanges(t *testing.T) {
+	on := func(server, item string, s scene) scene {
+		s.server, s.resources = server, `{requests: {cpu: 100m, memory: 128Mi}, limits: {cpu: 1, memory: 256Mi}}`
+		s.lists = map[string]string{"limitranges": caps(item), "deployments": web("", "", s.resources, "")}
+		return s
+	}
+	const moreCPU = `{type: Container, min: {cpu: 200m}}`
+	passes, fails := scene{command: true, edits: []string{resized(limit("512Mi"))}}, scene{outcome: "fails/LimitRangeMin"}
+	runScenes(t, map[string]scene{
+		"1.38":                           on("v1.38.0", moreCPU, passes),
+		"1.38, per pod":                  on("v1.38.0", `{type: Pod, max: {cpu: 500m}}`, passes),
+		"1.37":                           on("v1.37.0", moreCPU, fails),
+		"unknown version":                on("", moreCPU, fails),
+		"the request of a changed limit": on("v1.38.0", `{type: Container, min: {memory: 200Mi}}`, fails),
+		"a new pod":                      on("v1.38.0", moreCPU, scene{metadata: ofDeployment, outcome: fails.outcome}),
 	})
 }

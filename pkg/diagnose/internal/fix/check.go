@@ -84,7 +84,7 @@ func (in intent) judge() verdict {
 	unscheduled := c.Object.Spec.NodeName == ""
 	nothingToLose := unscheduled || !facts.Active(c.Object)
 	v.oldPodSurvives = r.Surge || r.InPlace || nothingToLose
-	if v.rejected = cmp.Or(policy.Validate(v.result), policy.LimitRanges(v.result, ns.ranges), v.quotaViolation(ns)); v.rejected != nil {
+	if v.rejected = cmp.Or(policy.Validate(v.result), v.limitRangeViolation(ns), v.quotaViolation(ns)); v.rejected != nil {
 		return v
 	}
 	v.passed = slices.Clone(ns.read)
@@ -103,6 +103,13 @@ func (in intent) judge() verdict {
 		v.admit()
 	}
 	return v
+}
+
+func (v verdict) limitRangeViolation(ns policies) *policy.Violation {
+	if c := v.intent.pod; v.plan.delivery == inPlace {
+		return policy.LimitRangesOfResize(v.result, c.Object, ns.ranges, c.ServerMinor())
+	}
+	return policy.LimitRanges(v.result, ns.ranges)
 }
 
 // recordUnchecked records why a check could not run. The first reason is the one that is reported.

@@ -2,7 +2,9 @@ package policy
 
 import (
 	"fmt"
+	"maps"
 	"math"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
@@ -11,22 +13,31 @@ import (
 
 // LimitRanges checks a defaulted pod against the LimitRanges of its namespace.
 func LimitRanges(pod *corev1.Pod, ranges []corev1.LimitRange) *Violation {
+	return limitRanges(pod, nil, ranges)
+}
+
+// minorCheckingOnlyChanges is the first version whose LimitRanger skips the values that a resize leaves alone (PodValidateLimitFunc).
+const minorCheckingOnlyChanges = 38
+
+// LimitRangesOfResize is [LimitRanges] for an in-place resize of a stored pod, on an API server of that minor version.
+func LimitRangesOfResize(pod, stored *corev1.Pod, ranges []corev1.LimitRange, minor uint) *Violation {
+	if minor < minorCheckingOnlyChanges {
+		return LimitRanges(pod, ranges)
+	}
+	return limitRanges(pod, stored, ranges)
+}
+
+// limitRanges skips the values that stored has too. stored is nil, or has the same containers.
+func limitRanges(pod, stored *corev1.Pod, ranges []corev1.LimitRange) *Violation {
 	for i := range ranges {
 		for index, item := range ranges[i].Spec.Limits {
-			var subjects []corev1.ResourceRequirements
-			per := "container"
-			switch item.Type {
-			case corev1.LimitTypeContainer:
-				for _, c := range containers(pod) {
-					subjects = append(subjects, c.Resources)
+			for at, r := range subjectsOf(pod, item.Type) {
+				bounds := item
+				if stored != nil {
+					bounds = withoutUnchanged(item, r, subjectsOf(stored, item.Type)[at])
 				}
-			case corev1.LimitTypePod:
-				options := resourcehelper.PodResourcesOptions{ExcludeOverhead: true}
-				per, subjects = "pod", []corev1.ResourceRequirements{{Requests: resourcehelper.PodRequests(pod, options), Limits: resourcehelper.PodLimits(pod, options)}}
-			}
-			for _, r := range subjects {
-				if v := limitRangeViolation(item, r); v != nil {
-					v.By, v.Detail = "LimitRange "+ranges[i].Name, v.Detail+" per "+per
+				if v := limitRangeViolation(bounds, r); v != nil {
+					v.By, v.Detail = "LimitRange "+ranges[i].Name, v.Detail+" per "+strings.ToLower(string(item.Type))
 					if b := v.Bound; b != nil {
 						b.Kind, b.Meta, b.Item, b.ItemType = limitRangeKind, &ranges[i].ObjectMeta, index, item.Type
 					}
@@ -36,6 +47,31 @@ func LimitRanges(pod *corev1.Pod, ranges []corev1.LimitRange) *Violation {
 		}
 	}
 	return nil
+}
+
+// subjectsOf are the requests and limits that a type of item bounds.
+func subjectsOf(pod *corev1.Pod, of corev1.LimitType) (subjects []corev1.ResourceRequirements) {
+	switch of {
+	case corev1.LimitTypeContainer:
+		for _, c := range containers(pod) {
+			subjects = append(subjects, c.Resources)
+		}
+	case corev1.LimitTypePod:
+		options := resourcehelper.PodResourcesOptions{ExcludeOverhead: true}
+		subjects = []corev1.ResourceRequirements{{Requests: resourcehelper.PodRequests(pod, options), Limits: resourcehelper.PodLimits(pod, options)}}
+	}
+	return subjects
+}
+
+// withoutUnchanged drops the bounds of each resource whose request and limit both stay the same.
+func withoutUnchanged(item corev1.LimitRangeItem, now, before corev1.ResourceRequirements) corev1.LimitRangeItem {
+	item = *item.DeepCopy()
+	for _, bounds := range []corev1.ResourceList{item.Min, item.Max, item.MaxLimitRequestRatio} {
+		maps.DeleteFunc(bounds, func(name corev1.ResourceName, _ resource.Quantity) bool {
+			return now.Requests[name].Equal(before.Requests[name]) && now.Limits[name].Equal(before.Limits[name])
+		})
+	}
+	return item
 }
 
 func limitRangeViolation(item corev1.LimitRangeItem, r corev1.ResourceRequirements) *Violation {
