@@ -349,7 +349,7 @@ type Check struct {
 	OldPodsGoFirst bool `json:"oldPodsGoFirst,omitempty"`
 	// OldPodAdmitted is set with OldPodsGoFirst if a dry run admitted the unchanged pod, so that the undo can end such an outage.
 	OldPodAdmitted bool `json:"oldPodAdmitted,omitempty"`
-	// Unchecked is set if a Ready pod goes first and no dry run checked its replacement. It says how to check that.
+	// Unchecked is set if a Ready pod goes first and no dry run returned its replacement. It says how to check that.
 	Unchecked string `json:"unchecked,omitempty"`
 	// DryRun is the state of the API server's check. It is opaque outside package diagnose.
 	DryRun any `json:"-"`

@@ -85,11 +85,15 @@ func (v verdict) unblocking() (check.Remedy, bool) {
 	return check.Remedy{Short: short, Summary: check.Sentences("Do not restart the pods yet: a new one may not be created.", sentence(v.rejected), cmp.Or(d.Fix, "Correct that first."), next, bypass)}, true
 }
 
-// uncheckedRisk is the warning for a command that deletes a Ready pod although the API server has not checked its replacement.
+// uncheckedRisk is the warning for a command that deletes a Ready pod although the API server has not fully checked its replacement.
 func (v verdict) uncheckedRisk() string {
 	const risk = "A Ready pod goes first, and admission policies were not checked for the new one."
 	switch a := v.server; {
-	case a.outcome != outcomeUnknown || !v.takesReadyPod():
+	case !v.takesReadyPod():
+		return ""
+	case a.passed() == report.CheckAdmissionPolicies:
+		return "A Ready pod goes first, and a mutating webhook could revert the change. To check that, make room for one more pod in the quota, and run this again."
+	case a.outcome != outcomeUnknown:
 		return ""
 	case a.unknown != "" && v.intent.policies != nil:
 		return risk + " To check them, raise only the LimitRange, and run this again."

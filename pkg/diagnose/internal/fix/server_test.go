@@ -207,3 +207,15 @@ func TestTightenedPolicyIsNotTakenForOneAboutPeople(t *testing.T) {
 		}
 	}
 }
+
+func TestQuotaThatHidesMutationsIsDisclosed(t *testing.T) {
+	s := readyWorkloads()["StatefulSet"]
+	for room, hides := range map[int64]bool{600: true, 2000: false} {
+		for _, s.ready = range []bool{true, false} {
+			shown, _ := s.checkedBy(t, unlistedQuota(room, 1))
+			if shown.Command == "" || (shown.Check.Unchecked != "") != (hides && s.ready) {
+				t.Errorf("%dMi, ready %t: %q, %+v", room, s.ready, shown.Command, shown.Check)
+			}
+		}
+	}
+}
