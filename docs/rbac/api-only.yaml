@@ -24,6 +24,9 @@ rules:
 - apiGroups: [apps]
   resources: [deployments, statefulsets, daemonsets]
   verbs: [get]
+- apiGroups: [""]
+  resources: [replicationcontrollers]
+  verbs: [get]
 # Only for the undo of verify.
 - apiGroups: [apps]
   resources: [controllerrevisions]

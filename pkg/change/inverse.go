@@ -29,6 +29,8 @@ func goTypeOf(o Object) any {
 		return appsv1.DaemonSet{}
 	case "ReplicaSet":
 		return appsv1.ReplicaSet{}
+	case "ReplicationController":
+		return corev1.ReplicationController{}
 	case "Job":
 		return batchv1.Job{}
 	case "CronJob":

@@ -47,7 +47,7 @@ func arguments(o Object) []string {
 	switch o.Kind {
 	case "Pod":
 		return []string{"pod", o.Name}
-	case "Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "Job", "CronJob":
+	case "Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "ReplicationController", "Job", "CronJob":
 		if !strings.Contains(o.GroupResource().Group, ".") {
 			return []string{strings.ToLower(o.Kind) + "/" + o.Name}
 		}

@@ -81,7 +81,6 @@ var kinds = map[string]metav1.TypeMeta{
 	"persistentvolumes":      {APIVersion: "v1", Kind: "PersistentVolume"},
 	"persistentvolumeclaims": {APIVersion: "v1", Kind: "PersistentVolumeClaim"},
 	"poddisruptionbudgets":   {APIVersion: "policy/v1", Kind: "PodDisruptionBudget"},
-	"replicationcontrollers": {APIVersion: "v1", Kind: "ReplicationController"},
 	"configmaps":             {APIVersion: "v1", Kind: "ConfigMap"},
 	vpas:                     {APIVersion: "autoscaling.k8s.io/v1", Kind: "VerticalPodAutoscaler"},
 	"limitranges":            {APIVersion: "v1", Kind: "LimitRange"},

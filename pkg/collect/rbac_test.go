@@ -48,7 +48,7 @@ func grantedBy(t *testing.T, data []byte) map[string]bool {
 func TestClusterRole(t *testing.T) {
 	granted := granted(t, "api-only.yaml")
 	s, k, elsewhere := workloadServer(t), karpenterServer(t), newServer(t) // the last has no autoscaler's status in kube-system
-	s.collect(t, Request{Pods: web.Pods, Nodes: []string{"n1"}, Select: selection("deploy/web", "sts/db", "ds/agent", "job/import", "rs/web-1")})
+	s.collect(t, Request{Pods: web.Pods, Nodes: []string{"n1"}, Select: selection("deploy/web", "sts/db", "ds/agent", "job/import", "rs/web-1", "rc/legacy")})
 	s.collect(t, Request{Watched: &selection("sts/db").Workloads[0]})
 	k.collect(t, Request{Nodes: []string{"n1"}, Removal: WholeCluster, Plan: true})
 	elsewhere.collect(t, Request{Nodes: []string{"n1"}, Removal: WholeCluster})

@@ -149,7 +149,7 @@ func (c *collector) workload(ctx context.Context, ref workload.Ref, all *selecte
 	data, err := c.client.get(required(ctx), resourcePath(ref.Kind, ref.Namespace)+"/"+url.PathEscape(ref.Name), nil)
 	if hasStatus(err, http.StatusNotFound) {
 		return &workload.NotFoundError{Ref: ref, Nearest: workload.Nearest(c.client.names(ctx, resourcePath(ref.Kind, ref.Namespace)), ref.Name),
-			Elsewhere: c.client.namespacesWith(ctx, "/apis/"+ref.Kind.APIVersion()+"/"+ref.Kind.Resource, ref.Name)}
+			Elsewhere: c.client.namespacesWith(ctx, apiPath(ref.Kind.APIVersion())+"/"+ref.Kind.Resource, ref.Name)}
 	}
 	if err != nil {
 		return subjectError(err, "", fmt.Sprintf("get %s in namespace %q", ref.Kind.QualifiedResource(), ref.Namespace))
@@ -267,7 +267,7 @@ func (c *collector) labelsThere(ctx context.Context, sel workload.Selection) []l
 }
 
 func resourcePath(k workload.Kind, namespace string) string {
-	return strings.Join([]string{"/apis", k.Group, "v1/namespaces", url.PathEscape(namespace), k.Resource}, "/")
+	return strings.Join([]string{apiPath(k.APIVersion()), "namespaces", url.PathEscape(namespace), k.Resource}, "/")
 }
 
 // clone is for a query that paging changes.
@@ -277,4 +277,12 @@ func clone(query url.Values) url.Values {
 		out[k] = slices.Clone(v)
 	}
 	return out
+}
+
+// apiPath is where the API server serves a group version. The core group has a prefix of its own.
+func apiPath(apiVersion string) string {
+	if strings.Contains(apiVersion, "/") {
+		return "/apis/" + apiVersion
+	}
+	return "/api/" + apiVersion
 }

@@ -32,8 +32,8 @@ func selection(args ...string) *workload.Selection {
 // owned adds an object that a workload controls.
 func (s *server) owned(resource, name, kind, owner string, set map[string]string, more map[string]any) {
 	group := "apps/v1"
-	if kind == "Job" {
-		group = "batch/v1"
+	if k, ok := workload.KindOf(kind); ok {
+		group = k.APIVersion()
 	}
 	s.add(resource, "shop", name, more)
 	meta := s.objects[resource][len(s.objects[resource])-1]["metadata"].(map[string]any)
@@ -69,8 +69,12 @@ func workloadServer(t *testing.T) *server {
 	s.owned("pods", "web-2-c", "ReplicaSet", "web-2", app("web"), onNode("", 0))
 	s.owned("pods", "stray-x", "ReplicaSet", "stray", app("web"), onNode("n1", 9))
 	s.owned("pods", "web-bare", "", "", app("web"), onNode("n1", 9))
-	for kind, name := range map[string]string{"StatefulSet": "db", "DaemonSet": "agent", "Job": "import"} {
-		s.owned(strings.ToLower(kind)+"s", name, "", "", nil, spec(name))
+	for kind, name := range map[string]string{"StatefulSet": "db", "DaemonSet": "agent", "Job": "import", "ReplicationController": "legacy"} {
+		object := spec(name)
+		if kind == "ReplicationController" {
+			mapAt(object, "spec")["selector"] = app(name)
+		}
+		s.owned(strings.ToLower(kind)+"s", name, "", "", nil, object)
 		s.owned("pods", name+"-0", kind, name, app(name), onNode("n1", 0))
 	}
 	s.add("nodes", "", "n2", nil)
@@ -89,6 +93,7 @@ func TestSelectWorkload(t *testing.T) {
 		{[]string{"deploy/web"}, 10, []string{"web-2-b", "web-1-a", "web-2-c"}, []string{"n1", "n2"}},
 		{[]string{"deploy/web"}, 1, []string{"web-2-b", "web-1-a", "web-2-c"}, []string{"n2"}},
 		{[]string{"rs/web-2"}, 10, []string{"web-2-b", "web-2-c"}, []string{"n2"}},
+		{[]string{"rc/legacy"}, 10, []string{"legacy-0"}, []string{"n1"}},
 		{[]string{"sts/db"}, 10, []string{"db-0"}, []string{"n1"}},
 		{[]string{"ds/agent", "job/import"}, 10, []string{"agent-0", "import-0"}, []string{"n1"}},
 		{[]string{"deploy/web", "rs/web-2"}, 10, []string{"web-2-b", "web-1-a", "web-2-c"}, []string{"n1", "n2"}},
@@ -114,7 +119,7 @@ func TestSelectWorkload(t *testing.T) {
 			if err := snap.WriteArchive(&archive); err != nil {
 				t.Fatal(err)
 			}
-			for _, f := range []string{"deployments", "replicasets", "statefulsets", "jobs"} {
+			for _, f := range []string{"deployments", "replicasets", "statefulsets", "jobs", "replicationcontrollers"} {
 				if data, err := snap.File("cluster/" + f + ".json"); err == nil && bytes.Contains(data, []byte("hush")) {
 					t.Errorf("%s: kept what must not be kept: %s", f, data)
 				}

@@ -68,7 +68,7 @@ func (t *Trials) Run(ctx context.Context, requests []dryrun.Request) dryrun.Log 
 // goTypes are the Go types of the kinds that a fix patches. They supply the strategic merge keys.
 var goTypes = map[string]any{
 	"Pod": &corev1.Pod{}, "Deployment": &appsv1.Deployment{}, "StatefulSet": &appsv1.StatefulSet{}, "DaemonSet": &appsv1.DaemonSet{},
-	"ReplicaSet": &appsv1.ReplicaSet{}, "Job": &batchv1.Job{}, "CronJob": &batchv1.CronJob{},
+	"ReplicaSet": &appsv1.ReplicaSet{}, "ReplicationController": &corev1.ReplicationController{}, "Job": &batchv1.Job{}, "CronJob": &batchv1.CronJob{},
 }
 
 var patchTypes = map[change.Type]types.PatchType{
@@ -80,11 +80,7 @@ func collectionOf(o change.Object) (string, error) {
 	if goTypes[o.Kind] == nil {
 		return "", errors.New("a " + o.Kind + " has no pod template")
 	}
-	root := "/apis/"
-	if !strings.Contains(o.APIVersion, "/") {
-		root = "/api/"
-	}
-	return root + o.APIVersion + "/namespaces/" + url.PathEscape(o.Namespace) + "/" + o.GroupResource().Resource, segments(o.Namespace, o.Name)
+	return apiPath(o.APIVersion) + "/namespaces/" + url.PathEscape(o.Namespace) + "/" + o.GroupResource().Resource, segments(o.Namespace, o.Name)
 }
 
 // trialReadError is a failure of the GET before a dry run. It is never an admission denial, whatever its message says.

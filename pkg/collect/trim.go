@@ -135,7 +135,7 @@ func trimStatus(s *corev1.PodStatus) corev1.PodStatus {
 
 // trim leaves out the pod spec of a workload that is one of many, unless it holds settings.
 func trim(o map[string]any, resource string) {
-	if resource != "deployments" && resource != "replicasets" && resource != "jobs" {
+	if resource != "deployments" && resource != "replicasets" && resource != "replicationcontrollers" && resource != "jobs" {
 		return
 	}
 	spec, _ := o["spec"].(map[string]any)

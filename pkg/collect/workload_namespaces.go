@@ -16,7 +16,7 @@ import (
 func NamespacesOf(ctx context.Context, client *Client, ref workload.Ref) ([]string, error) {
 	var namespaces []string
 	query := url.Values{"fieldSelector": {fields.OneTermEqualSelector("metadata.name", ref.Name).String()}}
-	err := client.each(ctx, "/apis/"+ref.Kind.APIVersion()+"/"+ref.Kind.Resource, query, metadataOnly, func(l listed) error {
+	err := client.each(ctx, apiPath(ref.Kind.APIVersion())+"/"+ref.Kind.Resource, query, metadataOnly, func(l listed) error {
 		var object metav1.PartialObjectMetadata
 		if l.decode(&object) != nil {
 			return errors.New("a list item is not a " + ref.Kind.Kind)

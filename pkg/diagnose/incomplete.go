@@ -39,7 +39,7 @@ var readUses = map[string]readUse{
 	"nodepools.karpenter.sh":  forPools,
 	"nodeclaims.karpenter.sh": forBudgets, "provisioners.karpenter.sh": forBudgets,
 	"cluster-autoscaler-status": forBudgets, "leases": forBudgets,
-	"poddisruptionbudgets": forScaleDown, "karpenter-metrics": forScaleDown, "replicationcontrollers": forScaleDown,
+	"poddisruptionbudgets": forScaleDown, "karpenter-metrics": forScaleDown,
 	"ec2nodeclasses.karpenter.k8s.aws": forFiles, "aksnodeclasses.karpenter.azure.com": forFiles,
 }
 

@@ -42,6 +42,7 @@ var savedKinds = map[string]savedKind{
 	"DaemonSet":               {"daemonsets", "apps/v1", decoderOf[appsv1.DaemonSet]},
 	"StatefulSet":             {"statefulsets", "apps/v1", decoderOf[appsv1.StatefulSet]},
 	"PodDisruptionBudget":     {"poddisruptionbudgets", "policy/v1", decoderOf[policyv1.PodDisruptionBudget]},
+	"ReplicationController":   {"replicationcontrollers", "v1", nil},
 	"Job":                     {"jobs", "batch/v1", nil},
 	"CronJob":                 {"cronjobs", "batch/v1", nil},
 	otherWorkloads:            {"podtemplates", "v1", nil},
@@ -239,7 +240,7 @@ func (l *builtList) keep(raw []byte) {
 
 // NamespacedKinds returns the kinds that a dump of some namespaces has only in part, and whose lists rules assume to be complete.
 func NamespacedKinds() []string {
-	return []string{"Pod", "Event", "ReplicaSet", "Deployment", "DaemonSet", "StatefulSet", "PodDisruptionBudget", "PersistentVolumeClaim", "Job"}
+	return []string{"Pod", "Event", "ReplicaSet", "ReplicationController", "Deployment", "DaemonSet", "StatefulSet", "PodDisruptionBudget", "PersistentVolumeClaim", "Job"}
 }
 
 // Incomplete notes why the cluster may have more objects of these kinds than were added with [Builder.AddObjects].

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
@@ -73,8 +74,10 @@ func (s *Snapshot) listOf(o change.Object) editableList {
 		return typed(&s.volumes)
 	case "persistentvolumeclaims":
 		return typed(&s.claims)
+	case "replicationcontrollers":
+		return rawList{s, o.Resource(), corev1.ReplicationController{}}
 	}
-	return rawList{s, o.Resource()}
+	return rawList{s, o.Resource(), nil}
 }
 
 type namedObject[T any] interface {
@@ -122,6 +125,8 @@ func (l typedList[T, P]) apply(e change.Edit) error {
 type rawList struct {
 	s        *Snapshot
 	resource string
+	// goType has the merge keys of a kind that gets strategic patches.
+	goType any
 }
 
 // rawIndex is a rawList split into its items, so that looking up many objects parses the list once.
@@ -179,7 +184,7 @@ func (l rawList) get(o change.Object) ([]byte, error) {
 func (l rawList) apply(e change.Edit) error {
 	items, i, err := l.find(e.Object)
 	if err == nil {
-		items, err = applyToList(items, i, e, nil)
+		items, err = applyToList(items, i, e, l.goType)
 	}
 	if err == nil {
 		l.s.edited[l.resource], err = json.Marshal(map[string]any{"apiVersion": "v1", "kind": "List", "items": items})

@@ -27,7 +27,7 @@ func (b *Builder) coverageGaps(decoded map[string]any) {
 		return
 	}
 	gap := Gap{Reason: ReasonNotCollected, Detail: "a saved list may be partial; save pods and daemonsets with -A"}
-	for _, kind := range []string{"Pod", "ReplicaSet", "StatefulSet", "Job", "DaemonSet", "PodDisruptionBudget"} { // rules rely on full lists
+	for _, kind := range []string{"Pod", "ReplicaSet", "ReplicationController", "StatefulSet", "Job", "DaemonSet", "PodDisruptionBudget"} { // rules rely on full lists
 		if l := b.objects.lists[kind]; l != nil && l.lost.count == 0 {
 			gap.Path = listPath(savedKinds[kind].resource)
 			b.Gap(gap)

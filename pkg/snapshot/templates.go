@@ -61,7 +61,7 @@ func (s *Snapshot) Templates() (templates []corev1.Pod, errs []error) {
 	if (hasRunning && s.manifest.Tool != PastedText) || !s.mayHoldManifests() {
 		return nil, nil
 	}
-	for _, kind := range []string{"Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "Job", "CronJob", otherWorkloads} {
+	for _, kind := range []string{"Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "ReplicationController", "Job", "CronJob", otherWorkloads} {
 		var list struct{ Items []json.RawMessage }
 		if data, err := s.CustomList(savedKinds[kind].resource); err != nil || json.Unmarshal(data, &list) != nil {
 			continue // Unreadable reports a list that is there

@@ -11,8 +11,6 @@ func Custom(name string) Kind {
 	name = strings.ToLower(name)
 	if slices.Contains(rolloutNames, name) {
 		name = strings.ToLower(rolloutKind)
-	} else if name == "rc" || name == "replicationcontrollers" {
-		name = "replicationcontroller"
 	}
 	return Kind{Kind: name, short: []string{name}}
 }

@@ -46,6 +46,8 @@ func PeerNames(pod *metav1.ObjectMeta) string {
 		ref.Kind = StatefulSet
 	case DaemonSet.Kind:
 		ref.Kind = DaemonSet
+	case replicationController.Kind:
+		ref.Kind = replicationController
 	case ReplicaSet.Kind:
 		ref.Kind = ReplicaSet
 		if name, ok := DeploymentOf(owner.Name, pod.Labels); ok {

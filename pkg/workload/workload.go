@@ -21,11 +21,11 @@ type Kind struct {
 }
 
 // APIVersion is that of its objects.
-func (k Kind) APIVersion() string { return k.Group + "/v1" }
+func (k Kind) APIVersion() string { return strings.TrimPrefix(k.Group+"/v1", "/") }
 
 // QualifiedResource is its resource as kubectl's errors and RBAC name it, such as
 // "deployments.apps".
-func (k Kind) QualifiedResource() string { return k.Resource + "." + k.Group }
+func (k Kind) QualifiedResource() string { return strings.TrimSuffix(k.Resource+"."+k.Group, ".") }
 
 // The kinds whose pods can be asked for. A Deployment has its pods by way of
 // ReplicaSets, the others control them.
@@ -35,6 +35,8 @@ var (
 	DaemonSet   = Kind{"DaemonSet", "apps", "daemonsets", []string{"ds", "daemonset"}}
 	Job         = Kind{"Job", "batch", "jobs", []string{"job"}}
 	ReplicaSet  = Kind{"ReplicaSet", "apps", "replicasets", []string{"rs", "replicaset"}}
+
+	replicationController = Kind{"ReplicationController", "", "replicationcontrollers", []string{"rc", "replicationcontroller"}}
 )
 
 // CronJob has its pods by way of Jobs. It is not among [Kinds], which make pods from a template of their own.
@@ -52,7 +54,9 @@ func (k Kind) Through() (Kind, bool) {
 }
 
 // Kinds are all of them.
-func Kinds() []Kind { return []Kind{Deployment, StatefulSet, DaemonSet, Job, ReplicaSet} }
+func Kinds() []Kind {
+	return []Kind{Deployment, StatefulSet, DaemonSet, Job, ReplicaSet, replicationController}
+}
 
 // KindOf knows the names and short names the API has for a kind of workload.
 func KindOf(name string) (Kind, bool) { return kindAmong(Kinds(), name) }
@@ -177,6 +181,9 @@ func isKind(c *metav1.OwnerReference, k Kind) bool {
 		return !builtIn && strings.EqualFold(c.Kind, k.Kind)
 	}
 	group, _, _ := strings.Cut(c.APIVersion, "/")
+	if c.APIVersion == "v1" {
+		group = ""
+	}
 	return c.Kind == k.Kind && (group == k.Group || group == "extensions" && k.Group == Deployment.Group)
 }
 

@@ -108,6 +108,8 @@ func setUps() map[string]setUp {
 		"cronjob": {workload: `{apiVersion: batch/v1, kind: CronJob, metadata: {name: web}, spec: {schedule: "@yearly", jobTemplate: {spec: ` + jobSpec("Never") + `}}}`,
 			after: "kubectl create job second --from=cronjob/web", limit: "1Gi"},
 
+		"rc": {pods: 2, limit: "1Gi",
+			workload: `{apiVersion: v1, kind: ReplicationController, metadata: {name: web}, spec: {replicas: 2, template: {metadata: {labels: {app: web}}, spec: ` + podSpec(usual, "") + `}}}`},
 		"podlevel": {workload: strings.Replace(apps("Deployment", "", "", "{}"), "nodeSelector:", "resources: "+usual+", nodeSelector:", 1), limit: "1Gi"},
 
 		"bare-resized":      {workload: bare("", podSpec(usual, "")), limit: "1Gi"},

@@ -105,7 +105,7 @@ func question(r right) []string {
 			return []string{"explain", "rs/stray", "-n", "default"}
 		}
 		return []string{"explain", "deploy/live", "-n", "default"}
-	case "deployments", "statefulsets", "daemonsets", "jobs":
+	case "deployments", "statefulsets", "daemonsets", "jobs", "replicationcontrollers":
 		return []string{"explain", r.resource + "/live", "-n", "default"}
 	}
 	return []string{"explain", "pod", "throttled", "-n", live.pods[0].Namespace}

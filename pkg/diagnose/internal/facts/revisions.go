@@ -64,9 +64,9 @@ func RevisionOfPod(kind workload.Kind, pod *corev1.Pod) string {
 	return onlyRevision
 }
 
-// LimitsPredate reports whether a pod of a bare ReplicaSet has other limits than the template, which was changed after it was created.
+// LimitsPredate reports whether a pod of a bare ReplicaSet or a ReplicationController has other limits than its changed template.
 func (o *Workload) LimitsPredate(pod *corev1.Pod) bool {
-	if o.Kind != workload.ReplicaSet.Kind || o.Meta.Generation < 2 {
+	if !o.OnlyReplicates() || o.Meta.Generation < 2 {
 		return false
 	}
 	return slices.ContainsFunc(Differences(&pod.Spec, &o.Template.Spec), func(d Difference) bool { return d.Limit && d.New != "" })
@@ -146,7 +146,7 @@ func (o *Workload) Rollout(s *snapshot.Snapshot) Rollout {
 	case o.Kind == workload.CronJob.Kind:
 		return o.cronJobRollout(s)
 	default:
-		set := FindNamed(s.ReplicaSets, o.Namespace, o.Name)
+		set := o.ReplicaSet
 		r = Rollout{Revision: onlyRevision, Wanted: ptr.Deref(set.Spec.Replicas, 1), Updated: set.Status.Replicas, Ready: set.Status.AvailableReplicas}
 		observed, pods = set.Status.ObservedGeneration, set.Status.Replicas
 		r.Updated -= min(o.outdatedPods(s), r.Updated)
@@ -157,7 +157,7 @@ func (o *Workload) Rollout(s *snapshot.Snapshot) Rollout {
 	allUpdated := r.Updated >= r.Wanted && pods <= r.Updated
 	r.Done = r.Revision != "" && allUpdated && r.Ready >= r.Wanted
 	r.Held = r.Updated < r.Wanted && !o.ReplacesAllPods()
-	if o.Kind == workload.ReplicaSet.Kind {
+	if o.OnlyReplicates() {
 		r.Held = r.Updated < pods
 	}
 	return r

@@ -35,6 +35,8 @@ type Workload struct {
 	StatefulSet *appsv1.StatefulSet
 	DaemonSet   *appsv1.DaemonSet
 	Job         *batchv1.Job
+	// ReplicaSet is also set for a ReplicationController.
+	ReplicaSet *appsv1.ReplicaSet
 }
 
 func (o *Workload) Title() string { return o.Kind + " " + o.Name }
@@ -117,7 +119,7 @@ var WorkloadOf = OfPod(func(c *Pod) *Workload {
 // resolveWorkload follows a pod's controller up to its Deployment or CronJob. find returns nil for what was not read.
 func resolveWorkload(pod *corev1.Pod, find func(workload.Ref) *Workload) *Workload {
 	ref, owned := workload.Of(&pod.ObjectMeta)
-	if !owned {
+	if !owned || DeploymentConfigOf(&pod.ObjectMeta) != "" { // a DeploymentConfig holds the template
 		return nil
 	}
 	get := func(kind workload.Kind, name string) *Workload {
@@ -167,9 +169,9 @@ func WorkloadsOfKind(s *snapshot.Snapshot, kind workload.Kind) iter.Seq[Workload
 			return Workload{Meta: &w.ObjectMeta, Selector: w.Spec.Selector, Template: &w.Spec.Template, DaemonSet: w}
 		})
 	case workload.ReplicaSet.Kind:
-		return workloadsIn(kind, s.ReplicaSets, func(w *appsv1.ReplicaSet) Workload {
-			return Workload{Meta: &w.ObjectMeta, Selector: w.Spec.Selector, Template: &w.Spec.Template}
-		})
+		return workloadsIn(kind, s.ReplicaSets, ofReplicaSet)
+	case replicationController:
+		return workloadsIn(kind, func() ([]appsv1.ReplicaSet, error) { return replicationControllers(s), nil }, ofReplicaSet)
 	case workload.Job.Kind:
 		return workloadsIn(kind, s.Jobs, func(w *batchv1.Job) Workload {
 			return Workload{Meta: &w.ObjectMeta, Selector: w.Spec.Selector, Template: &w.Spec.Template, Job: w}
@@ -178,6 +180,10 @@ func WorkloadsOfKind(s *snapshot.Snapshot, kind workload.Kind) iter.Seq[Workload
 	return workloadsIn(kind, s.CronJobs, func(w *batchv1.CronJob) Workload {
 		return Workload{Meta: &w.ObjectMeta, Template: &w.Spec.JobTemplate.Spec.Template}
 	})
+}
+
+func ofReplicaSet(w *appsv1.ReplicaSet) Workload {
+	return Workload{Meta: &w.ObjectMeta, Selector: w.Spec.Selector, Template: &w.Spec.Template, ReplicaSet: w}
 }
 
 func workloadsIn[T any](kind workload.Kind, list func() ([]T, error), convert func(*T) Workload) iter.Seq[Workload] {

@@ -70,6 +70,7 @@ var (
 	ofDeployment  = ownedBy("apps/v1", "ReplicaSet", "web-5d4f", "pod-template-hash: 5d4f")
 	ofStatefulSet = ownedBy("apps/v1", "StatefulSet", "web", "controller-revision-hash: old")
 	ofDaemonSet   = ownedBy("apps/v1", "DaemonSet", "web", "")
+	ofController  = ownedBy("v1", "ReplicationController", "web", "")
 	ofJob         = ownedBy("batch/v1", "Job", "web", "")
 )
 
@@ -465,4 +466,20 @@ func TestLimitRangerChecksOnlyWhatAResizeChanges(t *testing.T) {
 		"the request of a changed limit": on("v1.38.0", `{type: Container, min: {memory: 200Mi}}`, fails),
 		"a new pod":                      on("v1.38.0", moreCPU, scene{metadata: ofDeployment, outcome: fails.outcome}),
 	})
+}
+
+func TestChangeReachesAReplicationControllersPod(t *testing.T) {
+	with := func(resources, quota string) map[string]string {
+		return map[string]string{"replicationcontrollers": web("", "replicas: 2,", resources, ""), "resourcequotas": quota}
+	}
+	edits := []string{inTemplate("ReplicationController", limit("512Mi")), deleteWeb0}
+	runScenes(t, map[string]scene{
+		"the pod is deleted": {metadata: ofController, lists: with(burstable, ""), command: true, edits: edits},
+		"it has the fix":     {metadata: ofController, lists: with(both("128Mi", "1Gi"), ""), command: true, edits: edits[1:]},
+		"a DeploymentConfig": {metadata: ownedBy("v1", "ReplicationController", "web", "deploymentconfig: shop"), lists: with(burstable, ""), outcome: "notChecked/UnknownOwner"},
+	})
+	all := scene{metadata: ofController, lists: with(burstable, team("", "limits.memory: 800Mi", "limits.memory: 512Mi"))}.remedies(t)
+	if asked := all[len(all)-1].Check; asked.Reason != "QuotaExceeded" {
+		t.Errorf("the quota holds only one of two replicas: %+v", asked)
+	}
 }

@@ -129,7 +129,7 @@ func (v verdict) underHPA(r check.Remedy) check.Remedy {
 		return r
 	}
 	if hpa == nil {
-		scalable := o != nil && slices.Contains([]string{"Deployment", "StatefulSet", "ReplicaSet"}, o.Kind)
+		scalable := o != nil && slices.Contains([]string{"Deployment", "StatefulSet", "ReplicaSet", "ReplicationController"}, o.Kind)
 		all, err := c.Snap.HorizontalPodAutoscalers()
 		if unread := err != nil || !listed(c, facts.HPAResource, len(inNamespace(all, c.Object.Namespace))); scalable && unread {
 			return noteHPAsUnread(r)

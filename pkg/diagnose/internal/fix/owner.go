@@ -1,7 +1,6 @@
 package fix
 
 import (
-	"cmp"
 	"fmt"
 	"strings"
 
@@ -32,14 +31,13 @@ func (in intent) ofForeignOwner(controller *metav1.OwnerReference) plan {
 // foreignOwner names where a controller other than a built-in workload gets the pod's spec.
 func foreignOwner(c *facts.Pod, o *metav1.OwnerReference) string {
 	meta := &c.Object.ObjectMeta
-	config := cmp.Or(meta.Annotations["openshift.io/deployment-config.name"], meta.Labels["deploymentconfig"])
 	m := c.Manager()
 	appliesOwner := !m.Operator || strings.HasSuffix(o.Kind, "Set")
 	switch {
 	case facts.ArgoRolloutOf(meta) != "":
 		return "Rollout " + facts.ArgoRolloutOf(meta) + ", or the Deployment that it refers to"
-	case config != "" && o.Kind == "ReplicationController":
-		return "DeploymentConfig " + config
+	case facts.DeploymentConfigOf(meta) != "":
+		return "DeploymentConfig " + facts.DeploymentConfigOf(meta)
 	case runsOnce[o.Kind]:
 		return fmt.Sprintf("the definition of %s %s: a run that has started keeps its resources", o.Kind, o.Name)
 	case m.Tool != "" && m.Tool != facts.OLM && appliesOwner:

@@ -55,7 +55,7 @@ func holdsUntilDeleted(o *facts.Workload) string {
 	case o.DaemonSet != nil && o.DaemonSet.Spec.UpdateStrategy.Type == appsv1.OnDeleteDaemonSetStrategyType,
 		o.StatefulSet != nil && o.StatefulSet.Spec.UpdateStrategy.Type == appsv1.OnDeleteStatefulSetStrategyType:
 		return "The updateStrategy OnDelete of " + o.Title()
-	case o.Kind == "ReplicaSet":
+	case o.OnlyReplicates():
 		return o.Title() + ", which replaces no running pod,"
 	}
 	return ""
@@ -65,8 +65,8 @@ func holdsUntilDeleted(o *facts.Workload) string {
 // because they must not all be deleted at once.
 func deletingFailed(c *facts.Pod, o *facts.Workload) followUp {
 	why, pods := "With updateStrategy OnDelete only a deleted pod is replaced.", []*corev1.Pod{c.Object}
-	if o.Kind == "ReplicaSet" {
-		why = "A ReplicaSet does not replace its running pods."
+	if o.OnlyReplicates() {
+		why = "A " + o.Kind + " does not replace its running pods."
 	} else if o.StatefulSet != nil {
 		pods = blockingPods(c, o, 0, true)
 	}
@@ -298,6 +298,8 @@ func rolloutCounts(o *facts.Workload) (created, old int, surge bool) {
 		surge = d.Spec.Strategy.Type != appsv1.RecreateDeploymentStrategyType && resolved(rolling.MaxUnavailable, quarter, false) == 0 && resolved(rolling.MaxSurge, quarter, true) > 0
 	case o.StatefulSet != nil:
 		wanted, present = ptr.Deref(o.StatefulSet.Spec.Replicas, 1), o.StatefulSet.Status.Replicas
+	case o.ReplicaSet != nil:
+		wanted, present = ptr.Deref(o.ReplicaSet.Spec.Replicas, 1), o.ReplicaSet.Status.Replicas
 	case o.DaemonSet != nil:
 		wanted, present = o.DaemonSet.Status.DesiredNumberScheduled, o.DaemonSet.Status.CurrentNumberScheduled
 		if rolling := o.DaemonSet.Spec.UpdateStrategy.RollingUpdate; rolling != nil {

@@ -95,11 +95,12 @@ func readyWorkloads() map[string]scene {
 		return scene{metadata: metadata, ready: true, lists: map[string]string{list: web("", spec, burstable, "")}}
 	}
 	return map[string]scene{
-		"StatefulSet": of(ofStatefulSet, "statefulsets", ""),
-		"DaemonSet":   of(ofDaemonSet, "daemonsets", ""),
-		"OnDelete":    of(ofDaemonSet, "daemonsets", "updateStrategy: {type: OnDelete},"),
-		"Recreate":    of(ofDeployment, "deployments", "strategy: {type: Recreate},"),
-		"surge":       of(ofDeployment, "deployments", ""),
+		"StatefulSet":           of(ofStatefulSet, "statefulsets", ""),
+		"DaemonSet":             of(ofDaemonSet, "daemonsets", ""),
+		"OnDelete":              of(ofDaemonSet, "daemonsets", "updateStrategy: {type: OnDelete},"),
+		"Recreate":              of(ofDeployment, "deployments", "strategy: {type: Recreate},"),
+		"ReplicationController": of(ofController, "replicationcontrollers", ""),
+		"surge":                 of(ofDeployment, "deployments", ""),
 	}
 }
 

@@ -95,9 +95,9 @@ func rollsOut(w *facts.Workload) bool {
 func (c *Cluster) PatchTemplate(pod *corev1.Pod, spec any, r check.Remedy) check.Remedy {
 	w, ok := c.workloadOf(pod)
 	switch {
-	case ok && w.Kind == workload.ReplicaSet.Kind:
+	case ok && w.OnlyReplicates():
 		r.Steps = change.Describe(w.Object)
-		r.Warn(report.CautionPrecondition, "Changing a ReplicaSet does not update its running pods. Change the object that owns it, or recreate the pods afterwards.")
+		r.Warn(report.CautionPrecondition, "Changing a "+w.Kind+" does not update its running pods. Change the object that owns it, or recreate the pods afterwards.")
 	case rollsOut(w) && spec != nil:
 		r = c.editTemplate(w, fix.PodSpecPatch(spec), r)
 		r.Warn(report.CautionRestart, "Changing the template restarts the pods of "+w.String()+".")

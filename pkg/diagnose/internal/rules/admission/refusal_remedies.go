@@ -149,7 +149,7 @@ func (a *admissionReplay) resized(container string, name corev1.ResourceName, q 
 
 // replacing are controllers of other groups than Kubernetes' own that make a new pod for one that
 // failed.
-var replacing = []string{"ReplicationController", "CloneSet", "StatefulSet", "DaemonSet"}
+var replacing = []string{"CloneSet", "StatefulSet", "DaemonSet"}
 
 // afresh makes a refused pod anew: by its controller where it has one.
 func (c *podView) afresh() check.Remedy {
