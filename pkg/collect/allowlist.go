@@ -28,6 +28,9 @@ func prune(r *allowlist.Rule, value any, parent map[string]any, program *setting
 		if meta, ok := v["metadata"].(map[string]any); ok {
 			program = settingsOf(meta)
 		}
+		if isContainer := r.Fields["args"] != nil; isContainer && program == nil {
+			expandReferences(v)
+		}
 		for key, field := range v {
 			sub := r.Fields[key]
 			if sub == nil {

@@ -3,6 +3,8 @@ package collect
 import (
 	"slices"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/program"
 )
 
@@ -28,6 +30,31 @@ func locateArguments(o map[string]any, original func(arguments []any, of string)
 				list = append(list, l.String())
 			}
 			container[field] = list
+		}
+	}
+}
+
+// expandReferences replaces each $(VAR) whose value is in the container's spec, before redaction removes that value.
+func expandReferences(container map[string]any) {
+	command, _ := container["command"].([]any)
+	args, _ := container["args"].([]any)
+	env, _ := container["env"].([]any)
+	k := corev1.Container{Command: textsOf(command), Args: textsOf(args)}
+	for _, item := range env {
+		variable, _ := item.(map[string]any)
+		value, _ := variable["value"].(string)
+		k.Env = append(k.Env, corev1.EnvVar{Name: nameOfItem(item), Value: value})
+	}
+	k = program.Expand(k, func(program.DataKey) (string, bool) { return "", false })
+	for i, text := range k.Command {
+		command[i] = text
+	}
+	for i, text := range k.Args {
+		args[i] = text
+	}
+	for i, e := range k.Env {
+		if variable, ok := env[i].(map[string]any); ok && e.Value != "" {
+			variable["value"] = e.Value
 		}
 	}
 }

@@ -71,3 +71,22 @@ func TestConfigMapsAreOptional(t *testing.T) {
 		t.Errorf("the gap is %v", err)
 	}
 }
+
+func TestOnlyReferencedKeysAreKept(t *testing.T) {
+	s := configuredServer(t)
+	from := func(name, key string) any {
+		return map[string]any{"name": name, "valueFrom": map[string]any{"configMapKeyRef": map[string]any{"name": "jvm", "key": key}}}
+	}
+	mapAt(s.objects["pods"][0], "spec")["containers"] = []any{
+		map[string]any{"name": "app", "env": []any{from("JAVA_TOOL_OPTIONS", "java.opts"), from("PIN", "pin")}},
+		map[string]any{"name": "worker", "args": []any{"-Xmx$(HEAP)m", "-Xms$(WORD)", "--pin=$(PIN)"}, "env": []any{from("HEAP", "heap"), from("WORD", "word"), from("PIN", "pin")}},
+	}
+	s.add("configmaps", "shop", "jvm", map[string]any{"data": map[string]any{"java.opts": "-Xmx1g -Dkey=hush", "heap": "512", "pin": "1234", "word": "hush", "unused": "-Xmx2g"}})
+	snap := s.collect(t, inspectWeb)
+	const want = `"data":{"heap":"512","java.opts":"-Xmx1g ..."}`
+	for _, write := range []func(io.Writer) error{snap.WriteArchive, func(w io.Writer) error { return WriteRedacted(w, snap) }} {
+		if kept := shared(t, write)[program.ConfigMapsFile]; !strings.Contains(kept, want) {
+			t.Errorf("want %s in %s", want, kept)
+		}
+	}
+}

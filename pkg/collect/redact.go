@@ -115,7 +115,7 @@ func redactVariable(v map[string]any) {
 	if !program.HoldsOptions(name) {
 		return
 	}
-	kept := append(program.Command{Flags: program.ParseOptions(name, value)}.Words(), otherJVMOptions(value)...)
+	kept := append(program.Command{Flags: program.ParseOptions(name, value), References: program.ReferencesIn(name, value)}.Words(), otherJVMOptions(value)...)
 	if len(kept) == 0 {
 		return
 	}

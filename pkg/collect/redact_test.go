@@ -23,6 +23,13 @@ func TestRedactVariablesAndArguments(t *testing.T) {
 		{`{"command":["sh","-c","mysql -p1234 | pigz"]}`, `{"command":["...","pigz"]}`},
 		{`{"env":[{"name":"GUNICORN_CMD_ARGS","value":"-w3"},{"name":"DOTNET_GCHeapHardLimit","value":"0xC800000"}]}`, `{"env":[{"name":"GUNICORN_CMD_ARGS","value":"--workers=3"},{"name":"DOTNET_GCHeapHardLimit","value":"0xC800000"}]}`},
 		{`{"lifecycle":{"preStop":{"exec":{"command":["hush"]}},"postStart":{"httpGet":{"path":"/?hush","port":8080}}}}`, `{"lifecycle":{"postStart":{"httpGet":{"path":"/","port":8080}},"preStop":{"exec":{}}}}`},
+		{`{"args":["-Xmx$(H)","-Dp=$(P)"],"env":[{"name":"H","value":"1g"},{"name":"P","value":"hush"}]}`, `{"args":["-Xmx1g"],"env":[{"name":"H"},{"name":"P"}]}`},
+		{`{"args":["$(O)"],"env":[{"name":"H","value":"1"},{"name":"O","value":"-Xmx$(H)g"}]}`, `{"args":["-Xmx1g"],"env":[{"name":"H"},{"name":"O"}]}`},
+		{`{"args":["-Xmx$$(H)","-Xms$(P)"],"env":[{"name":"H","value":"1g"},{"name":"P","value":"hush"}]}`, `{"args":[],"env":[{"name":"H"},{"name":"P"}]}`},
+		{`{"args":["-Xmx$(H)m","-Xms$(H)hush"]}`, `{"args":["-Xmx$(H)m"]}`},
+		{`{"args":["-Xmx$(H) -Xmx1g"]}`, `{"args":["-Xmx1g"]}`},
+		{`{"env":[{"name":"H","value":"1g"},{"name":"JAVA_OPTS","value":"-Xmx$(H)"}]}`, `{"env":[{"name":"H"},{"name":"JAVA_OPTS","value":"-Xmx1g ..."}]}`},
+		{`{"env":[{"name":"JAVA_OPTS","value":"-Xmx$(H)"},{"name":"H","value":"1g"}]}`, `{"env":[{"name":"JAVA_OPTS","value":"-Xmx$(H)"},{"name":"H"}]}`},
 		{`"hush"`, ``}, // no container, and no API server's
 	} {
 		got, key, err := redact([]byte(`{"metadata":{"name":"p","namespace":"n"},"spec":{"containers":[`+c.container+`]}}`), "pods", own)

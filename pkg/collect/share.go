@@ -41,6 +41,9 @@ func WriteRedactedFor(w io.Writer, s *snapshot.Snapshot, asked func(namespace st
 	return s.WriteArchiveOf(w, func(name string, data []byte) []byte {
 		top, rest, _ := strings.Cut(name, "/")
 		switch {
+		case name == program.ConfigMapsFile:
+			pods, _ := s.Pods() // without them, fewer keys are kept
+			return redactConfigMaps(data, pods, asked)
 		case top == "cluster":
 			return redactClusterFile(name, data, asked)
 		case top == "nodes":
@@ -82,6 +85,10 @@ func redactClusterFile(name string, data []byte, asked func(string) bool) []byte
 
 // redactList redacts each item of a list. It is idempotent, so that sharing a bundle again does not change its bytes.
 func redactList(data []byte, resource string, asked func(string) bool) []byte {
+	return redactItems(data, func(item json.RawMessage) json.RawMessage { return redactItem(item, resource, asked) })
+}
+
+func redactItems(data []byte, reduce func(json.RawMessage) json.RawMessage) []byte {
 	var list struct {
 		Kind  string            `json:"kind"`
 		Items []json.RawMessage `json:"items"`
@@ -99,7 +106,7 @@ func redactList(data []byte, resource string, asked func(string) bool) []byte {
 	}
 	kept := []json.RawMessage{}
 	for _, item := range list.Items {
-		if object := redactItem(item, resource, asked); object != nil {
+		if object := reduce(item); object != nil {
 			kept = append(kept, object)
 		}
 	}

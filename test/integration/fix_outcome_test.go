@@ -110,6 +110,9 @@ func setUps() map[string]setUp {
 
 		"rc": {pods: 2, limit: "1Gi",
 			workload: `{apiVersion: v1, kind: ReplicationController, metadata: {name: web}, spec: {replicas: 2, template: {metadata: {labels: {app: web}}, spec: ` + podSpec(usual, "") + `}}}`},
+		"cm-key": {policy: `{apiVersion: v1, kind: ConfigMap, metadata: {name: jvm}, data: {java.opts: -Xmx512m -Dapp.env=prod}}`, limit: "864Mi",
+			workload: apps("Deployment", "", "", usual+`, command: [java, -jar, app.jar], env: [{name: JAVA_TOOL_OPTIONS, valueFrom: {configMapKeyRef: {name: jvm, key: java.opts}}}]`)},
+		"var-ref":  {workload: apps("Deployment", "", "", usual+`, command: [java], args: ["-Xmx$(HEAP)", -jar, app.jar], env: [{name: HEAP, value: 512m}]`), limit: "864Mi"},
 		"podlevel": {workload: strings.Replace(apps("Deployment", "", "", "{}"), "nodeSelector:", "resources: "+usual+", nodeSelector:", 1), limit: "1Gi"},
 
 		"bare-resized":      {workload: bare("", podSpec(usual, "")), limit: "1Gi"},

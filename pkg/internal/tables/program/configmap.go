@@ -68,8 +68,8 @@ func ConfigMapsOf(pod *corev1.PodSpec, k *corev1.Container) []string {
 			names = append(names, from.ConfigMapRef.Name)
 		}
 	}
-	for _, e := range k.Env {
-		if ref := KeyRef(e); ref != nil {
+	for _, e := range Indirect(k) {
+		if ref := e.ValueFrom.ConfigMapKeyRef; ref != nil {
 			names = append(names, ref.Name)
 		}
 	}
@@ -77,13 +77,45 @@ func ConfigMapsOf(pod *corev1.PodSpec, k *corev1.Container) []string {
 	return slices.Compact(names)
 }
 
-// KeyRef is the key that a sizing variable comes from, or nil. A bundle keeps such a key only if it has the variable's name.
-func KeyRef(e corev1.EnvVar) *corev1.ConfigMapKeySelector {
-	if e.ValueFrom == nil || (!IsVariable(e.Name) && !HoldsOptions(e.Name)) {
-		return nil
+// Indirect returns the variables with a valueFrom that size the program, by themselves or through a reference.
+func Indirect(k *corev1.Container) (out []corev1.EnvVar) {
+	references := ReferencesOf(k)
+	for _, e := range k.Env {
+		referred := slices.ContainsFunc(references, func(r Reference) bool { return r.Variable == e.Name })
+		if e.ValueFrom != nil && (referred || IsVariable(e.Name) || HoldsOptions(e.Name)) {
+			out = append(out, e)
+		}
 	}
-	if ref := e.ValueFrom.ConfigMapKeyRef; ref != nil && ref.Key == e.Name {
-		return ref
+	return out
+}
+
+// DataKey names a value in a ConfigMap.
+type DataKey struct{ ConfigMap, Key string }
+
+// ReadKey returns a value in a ConfigMap. It is false if that is missing or was not read.
+type ReadKey func(DataKey) (string, bool)
+
+// FromConfigMap returns the value that a variable gets from a ConfigMap, and its key, which is empty if there is none. A later envFrom
+// that was not read may override it.
+func FromConfigMap(k *corev1.Container, name string, read ReadKey) (string, DataKey) {
+	var keys []DataKey
+	for _, from := range k.EnvFrom {
+		if from.ConfigMapRef != nil && from.Prefix == "" {
+			keys = append(keys, DataKey{from.ConfigMapRef.Name, name})
+		}
 	}
-	return nil
+	for _, e := range k.Env {
+		if e.Name != name {
+			continue
+		}
+		if keys = nil; e.ValueFrom != nil && e.ValueFrom.ConfigMapKeyRef != nil {
+			keys = []DataKey{{e.ValueFrom.ConfigMapKeyRef.Name, e.ValueFrom.ConfigMapKeyRef.Key}}
+		}
+	}
+	for _, key := range slices.Backward(keys) {
+		if value, has := read(key); has {
+			return value, key
+		}
+	}
+	return "", DataKey{}
 }

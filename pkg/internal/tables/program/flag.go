@@ -114,6 +114,8 @@ type Command struct {
 	// Direct is set if the first of them is the executable. Otherwise it is an argument, which may mean something else.
 	Direct bool
 	Flags  []Flag
+	// References are the flags whose value is still a $(VAR), and that no later flag overrides.
+	References []Reference
 	// Ignored are the flags of a runtime that follow its jar, main class or script, and so go to the application.
 	Ignored []Flag
 	// HasMain is set if it names that jar, class or script.
@@ -136,6 +138,9 @@ func (c Command) Words() []string {
 	words = append(words, c.Programs...)
 	for _, f := range c.Flags {
 		words = append(words, f.String())
+	}
+	for _, r := range c.References {
+		words = append(words, r.flag.String())
 	}
 	if len(c.Ignored) > 0 {
 		words = append(words, Main)
@@ -215,11 +220,14 @@ func parse(program string, words []word, positions map[Name]*position) Command {
 		}
 		at := positions[f.Runtime]
 		afterMain := at != nil && at.pastMain
-		switch {
+		switch ref, refers := referenceIn(f); {
+		case refers && !afterMain && len(c.References) < maxFlags:
+			c.References = append(c.References, ref)
 		case isFlag && afterMain && f.Form != Variable:
 			c.Ignored = append(c.Ignored, f)
 		case isFlag:
 			c.Flags = append(c.Flags, f)
+			c.References = slices.DeleteFunc(c.References, func(r Reference) bool { return r.flag.Name == f.Name })
 		case isProgram:
 			c.Direct = c.Direct || i == 0
 			if program = name; !slices.Contains(c.Programs, name) {

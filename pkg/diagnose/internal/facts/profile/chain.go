@@ -50,16 +50,12 @@ func (p *Profile) referenced(name string) bool {
 func (p *Profile) SetElsewhere(name string) bool {
 	o, _ := program.OptionsNamed(name)
 	onlyInLog := !p.inSpec(name) && p.logged(o.Logged)
-	_, configMap := p.fromConfigMap(name)
-	return p.referenced(name) || configMap != "" || onlyInLog
+	return p.referenced(name) || p.inConfigMap(name) || onlyInLog
 }
 
 // UnreadOptions reports whether the pod spec takes variables that may hold the runtime's flags from an object that was not read.
 func (p *Profile) UnreadOptions() bool {
-	return p.unreadEnvFrom() || slices.ContainsFunc(p.Container.Env, func(e corev1.EnvVar) bool {
-		_, configMap := p.fromConfigMap(e.Name)
-		return e.ValueFrom != nil && configMap == "" && program.HoldsOptions(e.Name)
-	})
+	return p.unreadEnvFrom() || len(p.unreadVariables()) > 0
 }
 
 // HiddenOptions reports whether there are signs of flags that were not seen.
@@ -84,7 +80,7 @@ func (p *Profile) Observed(f *Flag) bool {
 		if o.Overrides && p.SetElsewhere(o.Name) {
 			return false
 		}
-		if !o.Script && p.referenced(o.Name) && !beats(inScript) {
+		if !o.Script && p.referenced(o.Name) && !p.inConfigMap(o.Name) && !beats(inScript) {
 			return false
 		}
 	}

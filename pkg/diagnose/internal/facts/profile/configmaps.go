@@ -47,27 +47,21 @@ func (p *Profile) configMapEvidence(name, key, value string) report.Evidence {
 	return report.Evidence{Source: "api:configmaps/" + p.Pod.Object.Namespace + "/" + name, Field: "data[" + key + "]", Value: value, Means: "sizes the program"}
 }
 
-// fromConfigMap returns the value that a variable gets from a ConfigMap, and that ConfigMap. A later envFrom that was not read
-// may override it.
-func (p *Profile) fromConfigMap(name string) (value, configMap string) {
-	if e, inSpec := variable(p.Container.Env, name); inSpec {
-		if ref := program.KeyRef(e); ref != nil {
-			data, _ := p.configMap(ref.Name)
-			if value, has := data[name]; has {
-				return value, ref.Name
-			}
-		}
-		return "", ""
-	}
-	for _, from := range slices.Backward(p.Container.EnvFrom) {
-		if from.ConfigMapRef != nil && from.Prefix == "" {
-			data, _ := p.configMap(from.ConfigMapRef.Name)
-			if value, has := data[name]; has {
-				return value, from.ConfigMapRef.Name
-			}
-		}
-	}
-	return "", ""
+func (p *Profile) readKey(key program.DataKey) (string, bool) {
+	data, _ := p.configMap(key.ConfigMap)
+	value, has := data[key.Key]
+	return value, has
+}
+
+// inConfigMap reports whether a variable's value was read from a ConfigMap.
+func (p *Profile) inConfigMap(name string) bool {
+	_, key := program.FromConfigMap(&p.Container.Container, name, p.readKey)
+	return key.ConfigMap != ""
+}
+
+// expanded is the container's spec with the known values of its $(VAR) references.
+func (p *Profile) expanded() corev1.Container {
+	return program.Expand(p.Container.Container, p.readKey)
 }
 
 // unreadEnvFrom reports whether the container takes variables from a Secret, or from a ConfigMap that was not read.
@@ -79,6 +73,45 @@ func (p *Profile) unreadEnvFrom() bool {
 		_, read := p.configMap(from.ConfigMapRef.Name)
 		return !read
 	})
+}
+
+// unreadVariables may hold the runtime's flags or their values, and come from an object or a field that was not read.
+func (p *Profile) unreadVariables() []corev1.EnvVar {
+	return slices.DeleteFunc(program.Indirect(&p.Container.Container), func(e corev1.EnvVar) bool {
+		return p.inConfigMap(e.Name) || (program.IsVariable(e.Name) && e.ValueFrom.SecretKeyRef == nil)
+	})
+}
+
+// UnreadSource names the likeliest place of a flag that was not seen, such as "JAVA_OPTS from Secret jvm". It is "" if there is none.
+func (p *Profile) UnreadSource() string {
+	if unread := p.unreadVariables(); len(unread) > 0 {
+		return withSource(unread[0])
+	}
+	for _, from := range slices.Backward(p.Container.EnvFrom) {
+		if from.SecretRef != nil {
+			return "Secret " + from.SecretRef.Name + " in envFrom"
+		}
+	}
+	return ""
+}
+
+func withSource(e corev1.EnvVar) string {
+	switch from := e.ValueFrom; {
+	case from.SecretKeyRef != nil:
+		return e.Name + " from Secret " + from.SecretKeyRef.Name
+	case from.ConfigMapKeyRef != nil:
+		return e.Name + " from ConfigMap " + from.ConfigMapKeyRef.Name
+	}
+	return "the value of " + e.Name
+}
+
+// noteSecrets records a gap for each variable that sizes the program and comes from a Secret.
+func (p *Profile) noteSecrets() {
+	for _, e := range p.unreadVariables() {
+		if e.ValueFrom.SecretKeyRef != nil && p.Pod.Snap != nil {
+			p.Pod.Gaps.AddText(withSource(e), "the plugin never reads Secrets", "the settings in "+e.Name, "")
+		}
+	}
 }
 
 // fileFlags are the program's settings in the mounted ConfigMaps. Within a file, the last line wins. The order of several files or inputs

@@ -197,7 +197,9 @@ type specCommand struct {
 // specCommand parses the container's command and args as one line. A short option depends on the name of its program, which only
 // the image may have. A launcher's name is not assumed, because a script may come between it and the args.
 func (p *Profile) specCommand() []specCommand {
-	k, line := p.Container, p.Container.Command
+	k := p.Container
+	k.Container = p.expanded()
+	line := k.Command
 	if !program.Launches(p.Program) {
 		line = slices.Concat([]string{p.Program}, line)
 	}
@@ -212,15 +214,17 @@ func (p *Profile) specFlags() []Flag {
 	add := func(f program.Flag, source Source, field, variable string, at rank) {
 		out = append(out, Flag{Flag: f, Source: source, Variable: variable, rank: at, Evidence: p.Pod.PodField(field, f.String(), "sizes the program")})
 	}
+	env := p.expanded().Env
 	// addEnv adds the flags that parse finds in a variable.
 	addEnv := func(name string, at rank, parse func(name, value string) []program.Flag) {
-		e, _ := variable(p.Container.Env, name)
+		e, _ := variable(env, name)
 		for _, f := range parse(name, e.Value) {
 			add(f, Env, fmt.Sprintf("%s.env[%s]", p.Container.Field("spec"), name), name, at)
 		}
-		value, configMap := p.fromConfigMap(name)
+		value, from := program.FromConfigMap(&p.Container.Container, name, p.readKey)
 		for _, f := range parse(name, value) {
-			out = append(out, Flag{Flag: f, Source: ConfigMap, Variable: name, ConfigMap: configMap, Key: name, Written: f.String(), rank: at, Evidence: p.configMapEvidence(configMap, name, f.String())})
+			out = append(out, Flag{Flag: f, Source: ConfigMap, Variable: name, ConfigMap: from.ConfigMap, Key: from.Key, Written: f.String(), rank: at,
+				Evidence: p.configMapEvidence(from.ConfigMap, from.Key, f.String())})
 		}
 	}
 	for _, r := range program.Runtimes() {

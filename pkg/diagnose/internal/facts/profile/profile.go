@@ -76,6 +76,7 @@ func Of(c *facts.Pod, k facts.Container) *Profile {
 		p.recognize()
 		p.readFlags()
 		p.noteUnreadConfigMaps()
+		p.noteSecrets()
 		known[k.Name] = p
 	}
 	return known[k.Name]

@@ -94,6 +94,9 @@ func (u full) unseenHeap() cause {
 	default:
 		why.runDecides = true // a size needs a higher limit, and a percentage has to be lowered too
 	}
+	if source := u.UnreadSource(); source != "" {
+		why.text += ", nor was " + source
+	}
 	if why = u.withHeapFix(why, profile.Heap{}, choice); why.runDecides && !choice.Leads {
 		why.remedies[0].Warn(report.CautionPrecondition, "This does not help if the heap is a percentage of the limit.")
 	}
@@ -189,6 +192,9 @@ func heapNotSeen(u full) (cause, bool) {
 	if _, plausible := u.Heap(u.limit); !plausible {
 		why.reason, why.confidence = "", report.Possible
 		why.text = fmt.Sprintf("The heap's ceiling is unknown: %s held %s, so an option that was not seen may set it", u.name(), memsize.Text(u.Resident()))
+	}
+	if source := u.UnreadSource(); source != "" {
+		why.text += "; " + source + " was not read"
 	}
 	var need memsize.Need
 	if s, _ := u.Memory(); memsize.DefaultHeapFollows(u.Profile, u.limit, memsize.StepOn(u.Pod, u.limit)) {

@@ -1,0 +1,110 @@
+package program
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+
+	corev1 "k8s.io/api/core/v1"
+)
+
+const referencePattern = `\$\(([A-Za-z_][\w.-]{0,62})\)`
+
+var (
+	// reference also matches $$, which escapes one.
+	reference = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`\$\$|` + referencePattern) })
+	// referenceValue is a value that comes from a variable, apart from its unit.
+	referenceValue = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`^` + referencePattern + `((?:[kKmMgGtT]i?)?[bB]?|[.]0)$`)
+	})
+)
+
+// maxExpansion bounds the bytes that references add to one container, because each variable can multiply the one before it.
+const maxExpansion = 256 << 10
+
+// MayRefer reports whether a text may have a $(VAR) reference.
+func MayRefer(text string) bool { return strings.Contains(text, "$(") }
+
+// Expand replaces $(VAR) in a container's command, args and option variables, as the kubelet does. read returns a key of a ConfigMap.
+// A reference stays if its value is unknown, or if it names an option variable, which is read and edited in its own place.
+func Expand(k corev1.Container, read ReadKey) corev1.Container {
+	inValue := func(e corev1.EnvVar) bool { return MayRefer(e.Value) }
+	if !slices.ContainsFunc(k.Command, MayRefer) && !slices.ContainsFunc(k.Args, MayRefer) && !slices.ContainsFunc(k.Env, inValue) {
+		return k
+	}
+	defined, room := map[string]corev1.EnvVar{}, maxExpansion
+	valueOf := func(name string) (string, bool) {
+		e, inSpec := defined[name]
+		if inSpec && e.ValueFrom == nil {
+			return e.Value, e.Value != "" // redaction removes values
+		}
+		value, key := FromConfigMap(&corev1.Container{Env: []corev1.EnvVar{e}, EnvFrom: k.EnvFrom}, name, read)
+		return value, key.ConfigMap != "" && value != ""
+	}
+	replace := func(match string) string {
+		name := strings.Trim(match, "$()")
+		value, known := valueOf(name)
+		if !known || HoldsOptions(name) || len(value) > room {
+			return match
+		}
+		room -= len(value)
+		return value
+	}
+	k.Env, k.Command, k.Args = slices.Clone(k.Env), slices.Clone(k.Command), slices.Clone(k.Args)
+	for i, e := range k.Env { // a variable sees only those before it
+		e.Value = reference().ReplaceAllStringFunc(e.Value, replace)
+		if defined[e.Name] = e; HoldsOptions(e.Name) && e.Value != k.Env[i].Value {
+			k.Env[i].Value = e.Value + " " + Omitted // so that no command overwrites the reference
+		}
+	}
+	for _, list := range [][]string{k.Command, k.Args} {
+		for i := range list {
+			list[i] = reference().ReplaceAllStringFunc(list[i], replace)
+		}
+	}
+	return k
+}
+
+// Reference is a flag that takes its value from a variable, such as -Xmx$(HEAP).
+type Reference struct {
+	Variable string
+	flag     Flag
+	unit     string
+}
+
+func referenceIn(f Flag) (Reference, bool) {
+	if !MayRefer(f.Value) || f.Form == Switch {
+		return Reference{}, false
+	}
+	m := referenceValue().FindStringSubmatch(f.Value)
+	if m == nil {
+		return Reference{}, false
+	}
+	return Reference{m[1], f, m[2]}, true
+}
+
+// Accepts reports whether a value of the variable gives a valid flag.
+func (r Reference) Accepts(value string) bool {
+	_, ok := r.flag.with(value + r.unit)
+	return ok
+}
+
+// ReferencesOf returns the references in a container's command, args and option variables.
+func ReferencesOf(k *corev1.Container) (out []Reference) {
+	if line := slices.Concat(k.Command, k.Args); slices.ContainsFunc(line, MayRefer) {
+		out = Parse(line...).References
+	}
+	for _, e := range k.Env {
+		out = append(out, ReferencesIn(e.Name, e.Value)...)
+	}
+	return out
+}
+
+// ReferencesIn returns the references in a variable such as JAVA_TOOL_OPTIONS.
+func ReferencesIn(name, value string) []Reference {
+	if o, ok := OptionsNamed(name); ok && MayRefer(value) {
+		return Parse(o.Program, value).References
+	}
+	return nil
+}
