@@ -165,3 +165,27 @@ func TestImageIsOnlyAHint(t *testing.T) {
 		}
 	}
 }
+
+func TestEditOfAConfigMap(t *testing.T) {
+	fixAfter := func(change edit) *report.Fix {
+		r := program.Lookup("MariaDB")
+		b := killed(t, r, r.Memory)
+		bundletest.InOrder(mounts("my.cnf", "innodb_buffer_pool_size=1G"), deployed, change)(b)
+		answer, _ := explain(t, b)
+		return answer.Fix
+	}
+	for namespace, named := range map[string]bool{"shop": true, "bank": false} {
+		fix := fixAfter(func(b *bundletest.Bundle) {
+			b.Pods = append(b.Pods, corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "ledger", UID: "ledger"}, Spec: b.Pod().Spec})
+		})
+		if !strings.Contains(fix.Caution, "ConfigMap") || strings.Contains(fix.Caution, "ledger") != named {
+			t.Errorf("a pod in %s: %q", namespace, fix.Caution)
+		}
+	}
+	fix := fixAfter(func(b *bundletest.Bundle) {
+		b.Files[program.ConfigMapsFile] = strings.Replace(b.Files[program.ConfigMapsFile], `"data"`, `"immutable":true,"data"`, 1)
+	})
+	if fix.Command != "" || len(fix.Settings) != 1 {
+		t.Errorf("a restart cannot change an immutable ConfigMap: %+v", fix)
+	}
+}

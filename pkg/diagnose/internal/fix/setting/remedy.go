@@ -44,7 +44,7 @@ func (e Edit) remedy(summary string, resources corev1.ResourceRequirements) chec
 		want.Env = e.env
 		r = fix.Configure(c, check.Sentences(summary, e.note), want)
 	default:
-		r = fix.Tune(c, summary, want, fix.Program{Settings: e.settings(), Arguments: e.arguments, Restart: e.inConfigMap()})
+		r = fix.Tune(c, summary, want, fix.Program{Settings: e.settings(), Arguments: e.arguments, Restart: e.editsConfigMap()})
 	}
 	if dropped := e.HasValue() && len(r.Steps) > 0 && !fix.SetsProgram(r); dropped {
 		return r
@@ -68,8 +68,10 @@ func (e Edit) inConfigMap() bool { return e.seen != nil && e.seen.Source == prof
 // risks are the side effects of the settings, and the related settings that the user must adjust by hand.
 func (e Edit) risks() []string {
 	var out []string
-	if risk := e.immutableRisk(); risk != "" {
-		out = append(out, risk)
+	if e.editsConfigMap() {
+		out = append(out, e.sharingRisk())
+	} else if e.inConfigMap() {
+		out = append(out, "The pod template must then refer to the copy.")
 	}
 	for _, o := range e.options {
 		if e.verb == "raise" && o.Role != program.HeapMax {

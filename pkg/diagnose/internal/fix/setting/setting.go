@@ -94,6 +94,9 @@ func InPlaceOf(p *profile.Profile, f *profile.Flag, options ...Option) Edit {
 	switch e.seen = f; f.Source {
 	case profile.ConfigMap:
 		e.where = "ConfigMap " + f.ConfigMap + ", key " + f.Key
+		if e.inImmutable() {
+			e.where = "a copy of the immutable " + e.where
+		}
 	case profile.Args:
 		e.where, e.arguments = inArgs, e.located()
 	default:
