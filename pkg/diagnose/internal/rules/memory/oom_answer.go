@@ -89,7 +89,7 @@ func killedAt(c *facts.Pod, v oomVerdict, limit string) string {
 		return "lost a process at " + limit
 	case firstRun && c.GroupsErr != nil && !c.KilledSinceStatus(k):
 		return "still running, but lost a process at " + limit
-	case v.limit == limitContainer && inferred:
+	case inferred:
 		return "most likely hit " + limit
 	}
 	return "hit " + limit
