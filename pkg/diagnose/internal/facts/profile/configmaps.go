@@ -95,6 +95,16 @@ func (p *Profile) UnreadSource() string {
 	return ""
 }
 
+// SecretVariable is [Profile.UnreadSource] for a variable that is known to size the program and comes from a Secret.
+func (p *Profile) SecretVariable() string {
+	for _, e := range p.unreadVariables() {
+		if e.ValueFrom.SecretKeyRef != nil {
+			return withSource(e)
+		}
+	}
+	return ""
+}
+
 func withSource(e corev1.EnvVar) string {
 	switch from := e.ValueFrom; {
 	case from.SecretKeyRef != nil:
@@ -102,15 +112,13 @@ func withSource(e corev1.EnvVar) string {
 	case from.ConfigMapKeyRef != nil:
 		return e.Name + " from ConfigMap " + from.ConfigMapKeyRef.Name
 	}
-	return "the value of " + e.Name
+	return e.Name
 }
 
-// noteSecrets records a gap for each variable that sizes the program and comes from a Secret.
+// noteSecrets records a gap if a variable that sizes the program comes from a Secret.
 func (p *Profile) noteSecrets() {
-	for _, e := range p.unreadVariables() {
-		if e.ValueFrom.SecretKeyRef != nil && p.Pod.Snap != nil {
-			p.Pod.Gaps.AddText(withSource(e), "the plugin never reads Secrets", "the settings in "+e.Name, "")
-		}
+	if source := p.SecretVariable(); source != "" && p.Pod.Snap != nil {
+		p.Pod.Gaps.AddText(source, "the plugin never reads Secrets", "the settings in that variable", "")
 	}
 }
 

@@ -56,6 +56,8 @@ type cause struct {
 	runShows string
 	// runDecides is set if the fix depends on that.
 	runDecides bool
+	// flagUnseen is set if the cause rests on the absence of a flag.
+	flagUnseen bool
 }
 
 // provenIf is the confidence in a cause that the evidence fits, and for which it may exclude the others.
@@ -81,14 +83,27 @@ func (u full) cause() cause {
 	why := u.firstCause()
 	why.runShows = u.runShows(why)
 	if text, because, ok := memsize.Misplaced(u.Profile); ok && !u.podLevel {
-		if why.text == "" {
-			why.confidence = report.Possible // the flag says nothing of what filled the limit
-		} else {
-			why.text += ". "
-		}
-		why.text, why.because = why.text+text, append(slices.Clip(why.because), because)
+		why.remark(text)
+		why.because = append(slices.Clip(why.because), because)
+	}
+	source := u.SecretVariable()
+	if why.flagUnseen {
+		source = cmp.Or(source, u.UnreadSource())
+	}
+	if source != "" && !u.podLevel {
+		why.remark(source + " may size the program, and was not read")
 	}
 	return why
+}
+
+// remark adds a sentence about a setting, which by itself says nothing of what filled the limit.
+func (why *cause) remark(text string) {
+	if why.text == "" {
+		why.confidence = report.Possible
+	} else {
+		why.text += ". "
+	}
+	why.text += text
 }
 
 func (u full) firstCause() cause {

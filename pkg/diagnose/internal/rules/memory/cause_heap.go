@@ -80,7 +80,7 @@ func heapTooLarge(u full) (cause, bool) {
 
 // unseenHeap is the cause for a JVM whose command line was not read, and whose pod spec sets no heap.
 func (u full) unseenHeap() cause {
-	why := cause{reason: reasonHeapExceedsLimit, shortFix: "fit the heap to the limit", because: u.Because, confidence: report.Likely,
+	why := cause{reason: reasonHeapExceedsLimit, shortFix: "fit the heap to the limit", because: u.Because, confidence: report.Likely, flagUnseen: true,
 		text: "Most likely -Xmx or MaxRAMPercentage lets the JVM outgrow the limit; its command line was not read"}
 	fits := u.HeapFor(memsize.PresentLimit(u.Profile, u.limit))
 	choice := memsize.Choice{Leads: u.capLeads(0, fits), Need: &memsize.Need{}, If: "If the app needs a larger heap"}
@@ -93,9 +93,6 @@ func (u full) unseenHeap() cause {
 		choice.Need, why.text = nil, s.Origin()+"; its command line was not read"
 	default:
 		why.runDecides = true // a size needs a higher limit, and a percentage has to be lowered too
-	}
-	if source := u.UnreadSource(); source != "" {
-		why.text += ", nor was " + source
 	}
 	if why = u.withHeapFix(why, profile.Heap{}, choice); why.runDecides && !choice.Leads {
 		why.remedies[0].Warn(report.CautionPrecondition, "This does not help if the heap is a percentage of the limit.")
@@ -187,14 +184,11 @@ func heapNotSeen(u full) (cause, bool) {
 	if !u.killed || !noHeapFlag || !u.heapFills() {
 		return cause{}, false
 	}
-	why := cause{reason: reasonOffHeap, shortFix: "raise the memory limit", confidence: report.Likely, because: u.Because,
+	why := cause{reason: reasonOffHeap, shortFix: "raise the memory limit", confidence: report.Likely, because: u.Because, flagUnseen: true,
 		text: fmt.Sprintf("No heap option was seen. If the default heap of %s applies, off-heap memory filled the rest", memsize.Text(byDefault.Bytes))}
 	if _, plausible := u.Heap(u.limit); !plausible {
 		why.reason, why.confidence = "", report.Possible
 		why.text = fmt.Sprintf("The heap's ceiling is unknown: %s held %s, so an option that was not seen may set it", u.name(), memsize.Text(u.Resident()))
-	}
-	if source := u.UnreadSource(); source != "" {
-		why.text += "; " + source + " was not read"
 	}
 	var need memsize.Need
 	if s, _ := u.Memory(); memsize.DefaultHeapFollows(u.Profile, u.limit, memsize.StepOn(u.Pod, u.limit)) {
