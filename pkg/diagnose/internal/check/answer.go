@@ -155,9 +155,12 @@ func sourceName(source string) string {
 		if strings.HasSuffix(resource, ".metrics.k8s.io") {
 			return "Metrics API"
 		}
+		if resource == "configmaps" && strings.HasSuffix(where, "/cluster-autoscaler-status") {
+			return "Cluster Autoscaler status"
+		}
 		resource, _, _ = strings.Cut(resource, ".")
 		return map[string]string{"pods": "pod", "nodes": "node", "events": "events", "nodepools": "NodePool", "nodeclaims": "NodeClaim", "persistentvolumes": "PersistentVolume", "persistentvolumeclaims": "PVC",
-			"poddisruptionbudgets": "PodDisruptionBudget", "resourceclaims": "ResourceClaim", "resourceslices": "ResourceSlice", "configmaps": "Cluster Autoscaler status"}[resource]
+			"poddisruptionbudgets": "PodDisruptionBudget", "resourceclaims": "ResourceClaim", "resourceslices": "ResourceSlice", "configmaps": "ConfigMap"}[resource]
 	case "run":
 		return "recorded run"
 	case "karpenter":

@@ -84,3 +84,9 @@ func TestUnreadSecretIsNamed(t *testing.T) {
 		t.Errorf("a password sizes nothing: %s", screen)
 	}
 }
+
+func TestEvidenceNamesTheConfigMap(t *testing.T) {
+	if answer, _ := explain(t, killedJVM(t, envFrom("JAVA_TOOL_OPTIONS", "-Xmx192m"))); !strings.Contains(answer.Proof, "ConfigMap") {
+		t.Error(answer.Proof)
+	}
+}
