@@ -139,6 +139,14 @@ func (m Manager) Warning(object string) report.Cautions {
 	return report.Warn(report.CautionReverted, fmt.Sprintf("%s manages %s: %s", check.Sentence(m.name()), object, advice))
 }
 
+// EditedIn is the place of a manual step. Unlike [Manager.Source], it gives no reason.
+func (m Manager) EditedIn(object string) string {
+	if m.builtIn {
+		return "a copy of " + object + " with another name"
+	}
+	return m.place()
+}
+
 // Redirect is the caution for an edit whose command is withheld: it says where to make the change. It is empty if nothing manages
 // the object.
 func (m Manager) Redirect(object string) report.Cautions {

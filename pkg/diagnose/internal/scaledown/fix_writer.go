@@ -22,7 +22,7 @@ func ToWriter(c *Cluster, r check.Remedy) check.Remedy {
 		}
 		target := step.Edits[0].Object
 		if m := c.managerOf(target); m.Known() {
-			r.Steps[i] = change.Steps{step}.InSource().UndoneBy(step.Undo.Manual())[0]
+			r.Steps[i] = change.Steps{step}.InSource().In(m.EditedIn(target.String())).UndoneBy(step.Undo.Manual())[0]
 			r.Cautions = r.Cautions.And(m.Redirect(target.String()))
 		}
 	}
