@@ -95,11 +95,12 @@ func readyWorkloads() map[string]scene {
 		return scene{metadata: metadata, ready: true, lists: map[string]string{list: web("", spec, burstable, "")}}
 	}
 	return map[string]scene{
-		"StatefulSet": of(ofStatefulSet, "statefulsets", ""),
-		"DaemonSet":   of(ofDaemonSet, "daemonsets", ""),
-		"OnDelete":    of(ofDaemonSet, "daemonsets", "updateStrategy: {type: OnDelete},"),
-		"Recreate":    of(ofDeployment, "deployments", "strategy: {type: Recreate},"),
-		"surge":       of(ofDeployment, "deployments", ""),
+		"StatefulSet":           of(ofStatefulSet, "statefulsets", ""),
+		"DaemonSet":             of(ofDaemonSet, "daemonsets", ""),
+		"OnDelete":              of(ofDaemonSet, "daemonsets", "updateStrategy: {type: OnDelete},"),
+		"Recreate":              of(ofDeployment, "deployments", "strategy: {type: Recreate},"),
+		"ReplicationController": of(ofController, "replicationcontrollers", ""),
+		"surge":                 of(ofDeployment, "deployments", ""),
 	}
 }
 
@@ -204,6 +205,18 @@ func TestTightenedPolicyIsNotTakenForOneAboutPeople(t *testing.T) {
 		}
 		if shown, _ := s.checkedBy(t, tightened); shown.Command != "" || strings.Contains(shown.Summary, "--check=local") {
 			t.Errorf("%s: %s %s", name, shown.Summary, shown.Command)
+		}
+	}
+}
+
+func TestQuotaThatHidesMutationsIsDisclosed(t *testing.T) {
+	s := readyWorkloads()["StatefulSet"]
+	for room, hides := range map[int64]bool{600: true, 2000: false} {
+		for _, s.ready = range []bool{true, false} {
+			shown, _ := s.checkedBy(t, unlistedQuota(room, 1))
+			if shown.Command == "" || (shown.Check.Unchecked != "") != (hides && s.ready) {
+				t.Errorf("%dMi, ready %t: %q, %+v", room, s.ready, shown.Command, shown.Check)
+			}
 		}
 	}
 }

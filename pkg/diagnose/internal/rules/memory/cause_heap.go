@@ -83,7 +83,7 @@ func heapTooLarge(u full) (cause, bool) {
 
 // unseenHeap is the cause for a JVM whose command line was not read, and whose pod spec sets no heap.
 func (u full) unseenHeap() cause {
-	why := cause{reason: reasonHeapExceedsLimit, shortFix: "fit the heap to the limit", because: u.Because, confidence: report.Likely,
+	why := cause{reason: reasonHeapExceedsLimit, shortFix: "fit the heap to the limit", because: u.Because, confidence: report.Likely, flagUnseen: true,
 		text: "Most likely -Xmx or MaxRAMPercentage lets the JVM outgrow the limit; its command line was not read"}
 	fits := u.HeapFor(memsize.PresentLimit(u.Profile, u.limit))
 	choice := memsize.Choice{Leads: u.capLeads(0, fits), Need: &memsize.Need{}, If: "If the app needs a larger heap"}
@@ -187,7 +187,7 @@ func heapNotSeen(u full) (cause, bool) {
 	if !u.killed || !noHeapFlag || !u.heapFills() {
 		return cause{}, false
 	}
-	why := cause{reason: reasonOffHeap, shortFix: "raise the memory limit", confidence: report.Likely, because: u.Because,
+	why := cause{reason: reasonOffHeap, shortFix: "raise the memory limit", confidence: report.Likely, because: u.Because, flagUnseen: true,
 		text: fmt.Sprintf("No heap option was seen. If the default heap of %s applies, off-heap memory filled the rest", memsize.Text(byDefault.Bytes))}
 	if _, plausible := u.Heap(u.limit); !plausible {
 		why.reason, why.confidence = "", report.Possible
