@@ -120,7 +120,7 @@ func (m CPUMap) cores(node topology.NUMANode) string {
 
 // legend explains the characters of a map. If numbered, it also lists their CPU IDs.
 func (m CPUMap) legend(cpus cpuset.Set, numbered bool) string {
-	const named, longestList = 2, 11
+	const named, longestList = 4, 11
 	var out []string
 	add := func(mark, use string, set cpuset.Set) {
 		if set = set.Intersection(cpus); set.IsEmpty() {
@@ -143,13 +143,15 @@ func (m CPUMap) legend(cpus cpuset.Set, numbered bool) string {
 		}
 	}
 	add("R", "reserved", m.reserved.Difference(held))
+	shown := here
 	if len(here) > named {
-		add("letters", check.Plural(len(here), "pod"), held)
-		here = nil
+		shown = here[:named-1]
 	}
-	for _, i := range here {
+	for _, i := range shown {
 		add(m.letters[i], m.holders[i].Name, m.holders[i].CPUs)
+		held = held.Difference(m.holders[i].CPUs)
 	}
+	add("other letters", check.Plural(len(here)-len(shown), "more pod"), held)
 	add(m.restMark(), m.rest, m.unassigned(cpus))
 	return strings.Join(out, ", ")
 }

@@ -27,3 +27,15 @@ func TestLettersOfHolders(t *testing.T) {
 		}
 	}
 }
+
+func TestLegendNamesPods(t *testing.T) {
+	var holders []CPUHolder
+	for cpu, name := range []string{"api", "db", "dns", "mq", "web"} {
+		holders = append(holders, CPUHolder{name, cpuset.Of(cpu)})
+	}
+	for pods, want := range map[int]string{3: "a = api, b = db, c = dns, . = free", 5: "a = api, b = db, c = dns, other letters = 2 more pods"} {
+		if got := NewCPUMap(nil, cpuset.Set{}, holders[:pods]).legend(cpuset.Of(0, 1, 2, 3, 4), false); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
