@@ -198,7 +198,7 @@ func MemoryUse(m report.MemoryFacts) string {
 		text += ", peak " + size(m.Peak)
 	}
 	if m.OOM != nil && *m.OOM > 0 {
-		text += ", limit reached " + countOf(int(min(*m.OOM, 1<<30)), "time")
+		text += ", " + countOf(int(min(*m.OOM, 1<<30)), "OOM event") + " (not every event ends in a kill)"
 	}
 	return text
 }

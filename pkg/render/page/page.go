@@ -7,6 +7,7 @@ package page
 import (
 	_ "embed"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -60,12 +61,15 @@ type section struct {
 	alsoAffected []report.Metadata
 }
 
-// sectionsOf are all reports or, of a selection, the first with each verdict.
+// sectionsOf are all reports or, of a selection, the first with each verdict. Budgets are listed with the most severe first.
 func sectionsOf(reports []report.Report, selection *report.Selection) []section {
 	var out []section
 	if selection == nil {
 		for _, r := range reports {
 			out = append(out, section{Report: r})
+		}
+		if allBudgets(out) {
+			slices.SortStableFunc(out, func(a, b section) int { return a.rank() - b.rank() })
 		}
 		return out
 	}
@@ -80,10 +84,18 @@ func sectionsOf(reports []report.Report, selection *report.Selection) []section 
 	return out
 }
 
+func allBudgets(sections []section) bool {
+	return !slices.ContainsFunc(sections, func(s section) bool { return s.Kind != report.BudgetReport })
+}
+
+func (s section) rank() int { return report.Severity(severity(s.Report)).Rank() }
+
 func title(sections []section, selection *report.Selection) string {
 	switch {
 	case selection != nil:
 		return selection.Of
+	case len(sections) > 1 && allBudgets(sections):
+		return "Disruption budgets of " + counted(len(sections), "NodePool")
 	case len(sections) != 1:
 		return strconv.Itoa(len(sections)) + " reports"
 	case sections[0].Scan != nil:
@@ -96,7 +108,7 @@ func title(sections []section, selection *report.Selection) string {
 	return render.ViewOf(sections[0].Report).Name()
 }
 
-// contents open a page of several reports: each by its answer, with a link to it.
+// contents writes the header of a page about a selection or several reports.
 func (d *writer) contents(sections []section, selection *report.Selection) {
 	d.Open(markup.Header, markup.Class.Is("contents"))
 	d.Put(markup.H1, title(sections, selection))
@@ -114,6 +126,14 @@ func (d *writer) contents(sections []section, selection *report.Selection) {
 			d.Put(markup.P, "New pods are rejected: "+selection.Refused)
 		}
 	}
+	if len(sections) > 1 {
+		d.links(sections)
+	}
+	d.Shut()
+}
+
+// links lists each report by its headline.
+func (d *writer) links(sections []section) {
 	d.Open(markup.Nav, markup.Label.Is("Reports"))
 	d.Open(markup.UL)
 	for i, s := range sections {
@@ -128,7 +148,6 @@ func (d *writer) contents(sections []section, selection *report.Selection) {
 		d.Shut()
 		d.Shut()
 	}
-	d.Shut()
 	d.Shut()
 	d.Shut()
 }

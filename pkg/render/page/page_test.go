@@ -92,3 +92,34 @@ func written(t testing.TB, reports []report.Report, o page.Options) string {
 	}
 	return head + body
 }
+
+func TestOnlyAnswerHasNoTableOfContents(t *testing.T) {
+	r, err := diagnose.Pod(open(t, "smt2"), "shop", "oom", diagnose.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	selection := &report.Selection{Of: "deployment shop/oom", Pods: 1, Explained: 1, Verdicts: []report.Verdict{{}}}
+	got := written(t, []report.Report{r}, page.Options{Selection: selection})
+	if strings.Contains(got, "<nav") || strings.Contains(got, "limit reached") || !strings.Contains(got, "OOM events") {
+		t.Error(got)
+	}
+}
+
+func TestBudgetsPage(t *testing.T) {
+	s := open(t, "karpenter")
+	o := diagnose.Options{Shrink: diagnose.RemovalOptions{Ahead: 24 * time.Hour}}
+	o.Removal = diagnose.ReadRemoval(s, o)
+	blocked, err := diagnose.Budgets(s, "np-ceil", o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	healthy := report.Report{Kind: report.BudgetReport, Metadata: report.Metadata{Name: "np-healthy"}}
+	got := written(t, []report.Report{healthy, blocked}, page.Options{})
+	if !strings.Contains(got, "<title>Disruption budgets of 2 NodePools") || strings.Index(got, "np-healthy") < strings.Index(got, "np-ceil") {
+		t.Errorf("wrong title or order:\n%s", got)
+	}
+	_, axis, _ := strings.Cut(got, `class="axis"`)
+	if first, _, _ := strings.Cut(axis, "</text>"); !strings.Contains(first, `x1="0%"`) || !strings.HasSuffix(first, "00:00") {
+		t.Errorf("a day does not start at midnight: %s", first)
+	}
+}

@@ -19,7 +19,7 @@ type strip struct {
 	segments []report.CalendarSegment
 }
 
-// timeline draws each NodePool's allowed disruptions: a row for each day, with the hours in UTC and in the reader's zone.
+// timeline draws each NodePool's allowed disruptions: a row for each UTC day, with the hours in UTC and in the reader's zone.
 func (d *writer) timeline(segments []report.CalendarSegment, zone *report.Zone) {
 	for len(segments) > 0 {
 		end := slices.IndexFunc(segments, func(s report.CalendarSegment) bool { return s.NodePool != segments[0].NodePool })
@@ -61,14 +61,14 @@ func sameSegment(a, b report.CalendarSegment) bool {
 }
 
 func (d *writer) strip(s strip, zone *report.Zone) {
-	from, to := s.segments[0].From.Truncate(time.Hour), s.segments[len(s.segments)-1].To.Time
+	from, to := s.segments[0].From.Truncate(day), s.segments[len(s.segments)-1].To.Time
 	d.Open(markup.Figure, markup.Class.Is("timeline"))
 	d.Open(markup.FigCaption)
 	d.Put(markup.Strong, strings.Join(s.reasons, ", "))
-	d.Put(markup.Span, " allowed disruptions in "+s.segments[0].NodePool+": filled while allowed, empty while blocked", markup.Class.Is("remark"))
+	d.Put(markup.Span, " allowed disruptions in "+s.segments[0].NodePool+": colored while allowed, gray while blocked", markup.Class.Is("remark"))
 	d.Shut()
 	shown := -1 // how far the zone is ahead in the axis above
-	for start := from; start.Before(to) && (start.Equal(from) || to.Sub(start) > time.Hour); start = start.Add(day) {
+	for start := from; start.Before(to); start = start.Add(day) {
 		e := extent{start, start.Add(day)}
 		if offset := render.UTCOffsetAt(zone, start); offset != shown {
 			shown = offset
