@@ -27,7 +27,10 @@ func (o *outputOptions) checkComplete(reports []report.Report, hasFinding bool) 
 // checkFailedReads is checkComplete for a list of failed reads. shown is true if the output already lists them.
 func (o *outputOptions) checkFailedReads(reads []report.FailedRead, hasFinding, shown bool) error {
 	if o.failOn != "" && !hasFinding {
-		if !o.ignoreForbidden || slices.ContainsFunc(reads, func(read report.FailedRead) bool { return !read.LacksPermission() }) {
+		if !o.ignoreForbidden || !onlyForbidden(reads) {
+			if onScreen := shown && slices.Contains([]string{formatText, formatWide}, o.output); onScreen && len(reads) > 0 {
+				return failOnError(reads)
+			}
 			return incompleteError(reads)
 		}
 	}
@@ -50,6 +53,18 @@ func (o *outputOptions) withIgnored(reports []report.Report) []report.Report {
 		reports[i].Incomplete = reads
 	}
 	return reports
+}
+
+// failOnError explains the exit status below a report that already lists the failed reads.
+func failOnError(reads []report.FailedRead) error {
+	if onlyForbidden(reads) {
+		return errors.New("--fail-on needs a complete report; add --ignore-forbidden to accept missing permissions")
+	}
+	return errors.New("--fail-on needs a complete report")
+}
+
+func onlyForbidden(reads []report.FailedRead) bool {
+	return !slices.ContainsFunc(reads, func(read report.FailedRead) bool { return !read.LacksPermission() })
 }
 
 // incompleteError is nil without failed reads.

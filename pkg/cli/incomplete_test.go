@@ -40,6 +40,9 @@ func TestEveryFormatNamesAFailedRead(t *testing.T) {
 			t.Errorf("%s with --ignore-forbidden: status %d\n%s%s", format, status, out, errs)
 		}
 	}
+	if _, out, errs := runWithStatus(t, "scan", "--nodes", "--fail-on=warning", "--kubeconfig", config); strings.Count(out+errs, "Incomplete") != 1 || !strings.Contains(errs, "--ignore-forbidden") {
+		t.Errorf("want the failed read once, and the flag that accepts it:\n%s%s", out, errs)
+	}
 	bundle := filepath.Join(t.TempDir(), "scan.tar.gz")
 	_, live, _ := runWithStatus(t, "scan", "--nodes", "--kubeconfig", config, "--save-bundle", bundle)
 	if _, stored, errs := runWithStatus(t, "scan", "--nodes", "--from", bundle); stored != live {

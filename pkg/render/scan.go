@@ -50,6 +50,9 @@ func Unmeasured(s report.Scan) string {
 		return ""
 	}
 	unmeasured := fmt.Sprintf("%d of %s", s.Pods.Total-s.Pods.Measured, countOf(s.Pods.Total, "pod"))
+	if s.Pods.UsageOnly == s.Pods.Total-s.Pods.Measured {
+		return fmt.Sprintf("CPU throttling was not checked for %s.", unmeasured)
+	}
 	if n := s.Pods.UsageOnly; n > 0 {
 		return fmt.Sprintf("CPU throttling was not checked for %s. Current usage was read for %d of them.", unmeasured, n)
 	}
@@ -75,7 +78,7 @@ func Scanned(s report.Scan) string {
 	}
 	what := "No problems found"
 	if s.Incomplete {
-		what = report.TitleIncomplete + ": no problem in what was read"
+		what = "Partly checked: no problem in what was read"
 	}
 	switch n := len(s.Rows); {
 	case n+s.Pods.Total+s.Filtered == 0 && s.Incomplete:
@@ -84,7 +87,7 @@ func Scanned(s report.Scan) string {
 	case n == 0 && s.Pods.Total+s.Nodes.Total+s.Manifests == 0:
 		what = "Nothing to scan"
 	case n == 0 && (s.Pods.AtLeast || s.Nodes.AtLeast):
-		what = "Incomplete: not every object could be read. No problem in the rest"
+		what = "Partly checked: not every object could be read. No problem in the rest"
 	case n == 0 && s.Filtered > 0:
 		what = fmt.Sprintf("No problem matches the filter, which hides %s", countOf(s.Filtered, "other"))
 	case n == 0 && s.Starting > 0:
@@ -193,9 +196,10 @@ func (v View) Scan() []ScanLine {
 		return nil
 	}
 	var out []ScanLine
-	for _, row := range v.r.Scan.Rows {
+	reasons := scanReasons(v.r)
+	for i, row := range v.r.Scan.Rows {
 		now := v.r.ObservedAt.Time
-		out = append(out, ScanLine{affectedCount(row), age(now, row.Since.Time), scanReason(row), rowSubject(row), row.Fix, affectedText(row, now)})
+		out = append(out, ScanLine{affectedCount(row), age(now, row.Since.Time), reasons[i], rowSubject(row), row.Fix, affectedText(row, now)})
 	}
 	return out
 }

@@ -15,9 +15,10 @@ func ScanMarkdown(w io.Writer, r report.Report) error {
 	if len(r.Scan.Rows) > 0 {
 		b.WriteString("\n| Name | Affects | Reason | Age | Fix |\n|---|---|---|---|---|\n")
 	}
-	for _, row := range r.Scan.Rows {
+	reasons := scanReasons(r)
+	for i, row := range r.Scan.Rows {
 		b.WriteString("|")
-		for _, cell := range []string{rowSubject(row), affectedCount(row), scanReason(row), age(r.ObservedAt.Time, row.Since.Time), row.Fix} {
+		for _, cell := range []string{rowSubject(row), affectedCount(row), reasons[i], age(r.ObservedAt.Time, row.Since.Time), row.Fix} {
 			b.WriteString(" " + markdownText(cell) + " |")
 		}
 		b.WriteString("\n")

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -28,7 +27,7 @@ type ScanOptions struct {
 func ScanTable(w io.Writer, r report.Report, o ScanOptions, s Style) error {
 	p := answerPage(s)
 	if o.Summary != nil {
-		t := scanTable(r, r.Scan.Rows, o.Namespaces)
+		t := scanTable(r, o.Namespaces, true)
 		for i := range t.columns {
 			t.columns[i].head = ""
 		}
@@ -38,7 +37,7 @@ func ScanTable(w io.Writer, r report.Report, o ScanOptions, s Style) error {
 		summary.incomplete(r, false)
 		return cmp.Or(p.flush(w), summary.flush(o.Summary))
 	}
-	t := scanTable(r, slices.DeleteFunc(slices.Clone(r.Scan.Rows), func(row report.ScanRow) bool { return len(row.KeptBy) > 0 }), o.Namespaces)
+	t := scanTable(r, o.Namespaces, false)
 	left := 0
 	if s.Width > 0 && len(t.rows) > maxScanRows {
 		t.rows, left = t.rows[:maxScanRows], len(t.rows)-maxScanRows
@@ -59,10 +58,16 @@ func ScanTable(w io.Writer, r report.Report, o ScanOptions, s Style) error {
 	return p.flush(w)
 }
 
-func scanTable(r report.Report, rows []report.ScanRow, namespaces bool) table {
+func scanTable(r report.Report, namespaces, withBlockers bool) table {
 	t := table{gap: gap, columns: []column{{head: "NAMESPACE", wide: "namespace"}, {head: "NAME"}, {head: "PODS"}, {head: "REASON"}, {head: "AGE"}, {head: "OWNER", wide: "owner"}, {head: "FIX"}}}
-	first := ""
-	for _, row := range rows {
+	first, reasons := "", scanReasons(r)
+	for i, row := range r.Scan.Rows {
+		if len(row.KeptBy) > 0 && !withBlockers {
+			continue
+		}
+		if row.Owner != "" && row.Owner != row.Subject.Namespace {
+			t.columns[len(t.columns)-2].wide = ""
+		}
 		namespace := row.Subject.Namespace
 		if first = cmp.Or(first, namespace); namespace != "" && (namespaces || namespace != first) {
 			t.columns[0].wide = ""
@@ -75,10 +80,7 @@ func scanTable(r report.Report, rows []report.ScanRow, namespaces bool) table {
 		if row.Pods > 0 {
 			pods = strconv.Itoa(row.Pods)
 		}
-		t.add(orNone(Escape(namespace)), scanName(row), pods, Escape(scanReason(row)), age(r.ObservedAt.Time, row.Since.Time), owner, orNone(Escape(row.Fix)))
-	}
-	if slices.ContainsFunc(rows, func(row report.ScanRow) bool { return row.Owner != "" && row.Owner != row.Subject.Namespace }) {
-		t.columns[len(t.columns)-2].wide = ""
+		t.add(orNone(Escape(namespace)), scanName(row), pods, Escape(reasons[i]), age(r.ObservedAt.Time, row.Since.Time), owner, orNone(Escape(row.Fix)))
 	}
 	t.narrow("")
 	return t
@@ -100,6 +102,27 @@ func scanName(row report.ScanRow) string {
 		name += fmt.Sprintf(" (+%d)", others)
 	}
 	return name
+}
+
+// scanReasons returns the reason of each row. Rows of one subject that have the same title also name their container.
+func scanReasons(r report.Report) []string {
+	type key struct {
+		subject report.Subject
+		title   string
+	}
+	rows := map[key]int{}
+	for _, row := range r.Scan.Rows {
+		rows[key{row.Subject, scanReason(row)}]++
+	}
+	reasons := make([]string, len(r.Scan.Rows))
+	for i, row := range r.Scan.Rows {
+		reasons[i] = scanReason(row)
+		hasContainer := i < len(r.Findings) && r.Findings[i].Subject.Container != ""
+		if hasContainer && rows[key{row.Subject, reasons[i]}] > 1 {
+			reasons[i] += " (" + r.Findings[i].Subject.Container + ")"
+		}
+	}
+	return reasons
 }
 
 func scanReason(row report.ScanRow) string {

@@ -184,3 +184,13 @@ func TestScanTableFolds(t *testing.T) {
 		}
 	}
 }
+
+func TestScanTellsContainersApart(t *testing.T) {
+	r := scanOf("web")
+	r.Scan.Rows, r.Findings = append(r.Scan.Rows, r.Scan.Rows[0]), append(r.Findings, r.Findings[0])
+	r.Findings[0].Subject.Container, r.Findings[1].Subject.Container = "app", "proxy"
+	var b strings.Builder
+	if err := ScanTable(&b, r, ScanOptions{}, Style{}); err != nil || !strings.Contains(b.String(), "(app)") || !strings.Contains(b.String(), "(proxy)") {
+		t.Errorf("%v\n%s", err, &b)
+	}
+}
