@@ -199,12 +199,12 @@ func hasUsage(t report.Top) bool {
 		slices.ContainsFunc(t.Nodes, func(r report.TopNode) bool { return r.CPU.Used != nil || r.Memory.WorkingSet != nil })
 }
 
-// unseenKills says how to see the kills where no row has them, for a reader. A user who cannot read the kubelets is unlikely to be allowed
+// unseenKills says how to see the kills where no row has an exact count. A user who cannot read the kubelets is unlikely to be allowed
 // a debug pod, and has a warning that matters more.
 func (o *topOptions) unseenKills(t report.Top, q topQuery) string {
 	switch {
 	case o.forPrograms(), !isRunning(t), q.unread, q.want.Access == collect.AccessNode,
-		slices.ContainsFunc(t.Pods, func(r report.TopPod) bool { return r.OOMKills != nil }),
+		slices.ContainsFunc(t.Pods, func(r report.TopPod) bool { return r.OOMKills != nil && !r.OOMKillsAtLeast }),
 		slices.ContainsFunc(t.Nodes, func(r report.TopNode) bool { return r.OOMKills != nil }):
 		return ""
 	case o.from == "":

@@ -38,7 +38,7 @@ type TopPod struct {
 	// OOMKills are processes of the pod that were killed for memory since its
 	// cgroup was made, which outlives its containers: in a container's row too.
 	OOMKills *uint64 `json:"oomKills,omitempty"`
-	// OOMKillsAtLeast says that kills before the kubelet's start are not counted.
+	// OOMKillsAtLeast marks a lower bound: the kills since the kubelet's start, or those in the pod's status.
 	OOMKillsAtLeast bool `json:"oomKillsAtLeast,omitempty"`
 	// Restarts are those in the pod's status or, where the rows are of a time that is over, those in that time.
 	Restarts *uint64 `json:"restarts,omitempty"`

@@ -46,8 +46,9 @@ type column[R any] struct {
 // sortValue orders the largest number first, then those that have none, then
 // what is not known.
 type sortValue struct {
-	order  int
-	number float64
+	order    int
+	number   float64
+	tieBreak uint64
 }
 
 const (
@@ -57,7 +58,7 @@ const (
 )
 
 func (a sortValue) compare(b sortValue) int {
-	return cmp.Or(cmp.Compare(a.order, b.order), cmp.Compare(b.number, a.number))
+	return cmp.Or(cmp.Compare(a.order, b.order), cmp.Compare(b.number, a.number), cmp.Compare(b.tieBreak, a.tieBreak))
 }
 
 func sortKey[N int | uint64 | float64](v *N) sortValue {

@@ -23,11 +23,15 @@ import (
 
 var topPodColumns = []column[report.TopPod]{
 	{"throttled", func(r *report.TopPod) sortValue {
-		t := r.CPU.Throttled
-		if t == nil {
-			return sortValue{order: isUnknown}
+		value := sortValue{order: isUnknown}
+		if t := r.CPU.Throttled; t != nil {
+			value = sortShare(t.Share, t.Unlimited)
 		}
-		return sortShare(t.Share, t.Unlimited)
+		// A pod in a crash loop has no throttling to measure, but belongs before the healthy ones.
+		if kills := ptr.Deref(r.OOMKills, 0); kills > 0 {
+			value.order, value.tieBreak = isNumber, kills
+		}
+		return value
 	}},
 	{"wait", func(r *report.TopPod) sortValue { return sortWaiting(r.CPU.Waiting) }},
 	{"cpu", func(r *report.TopPod) sortValue { return sortKey(r.CPU.Used) }},
@@ -118,6 +122,7 @@ func Pods(s *snapshot.Snapshot, o Options) (report.Top, error) {
 				if n.exec {
 					n.completeFromKubelet(&rows[i], c)
 				}
+				c.fillKillsFromStatus(&rows[i])
 				if !o.NoMetricsAPI {
 					metrics.fill(&rows[i], pod)
 				}
@@ -190,6 +195,18 @@ func (c *tablePod) topRow(container string) report.TopPod {
 		}
 	}
 	return r
+}
+
+// fillKillsFromStatus gives a row without a kill counter a lower bound: the containers whose last termination was OOMKilled.
+func (c *tablePod) fillKillsFromStatus(r *report.TopPod) {
+	if r.OOMKills != nil {
+		return
+	}
+	for _, k := range c.Containers() {
+		if end := k.End(); end != nil && end.Reason == "OOMKilled" {
+			r.OOMKills, r.OOMKillsAtLeast = ptr.To(ptr.Deref(r.OOMKills, 0)+1), true
+		}
+	}
 }
 
 // closest finds the container that a pod's sum hides.

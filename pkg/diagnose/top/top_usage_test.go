@@ -197,3 +197,11 @@ func TestTopKillsByTheKubelet(t *testing.T) {
 		t.Errorf("%+v, %v", top.Pods, err)
 	}
 }
+
+func TestOOMKilledPodRanksBeforeHealthyOnes(t *testing.T) {
+	only, _ := apiOnly(t, func(string) string { return "" })
+	top, err := Pods(only, Options{Names: []string{"excl-a", "oom"}})
+	if err != nil || top.Pods[0].Name != "oom" || valueText(top.Pods[0].OOMKills) != "1" || !top.Pods[0].OOMKillsAtLeast {
+		t.Errorf("%+v, %v", top.Pods, err)
+	}
+}
