@@ -74,8 +74,7 @@ func Waits(o Options, pod *corev1.Pod, events []corev1.Event) (reason string, fi
 		if w := c.State.Waiting; w != nil {
 			switch w.Reason {
 			case "ErrImagePull", "ImagePullBackOff", "InvalidImageName", "ErrImageNeverPull", "ImageInspectError", "RegistryUnavailable", "SignatureValidationFailed":
-				return fmt.Sprintf("the node cannot pull the image %s (%s: %s); set a mirror with --node-pod-image or NODERES_NODE_POD_IMAGE, "+
-					"and if needed --node-pod-pull-secret or --node-pod-pull-policy", o.Image, short(w.Reason), short(w.Message)), true
+				return fmt.Sprintf("the node cannot pull the image %s (%s); %s", o.Image, short(w.Reason+": "+pullCause(w.Message, o.Image)), pullAdvice(w.Reason)), true
 			case "CreateContainerConfigError", "CreateContainerError", "RunContainerError":
 				return fmt.Sprintf("the node cannot start the container (%s: %s)", w.Reason, short(w.Message)), true
 			}
@@ -147,6 +146,24 @@ func (k Kubelet) Lacks(events []corev1.Event) []string {
 		}
 	}
 	return paths
+}
+
+// pullCause drops the outer layers of a pull error, which repeat the image or its URL.
+func pullCause(message, image string) string {
+	layers := strings.Split(message, ": ")
+	for i, layer := range slices.Backward(layers) {
+		if strings.Contains(layer, image) || strings.Contains(layer, "/manifests/") {
+			return strings.Join(layers[i+1:], ": ")
+		}
+	}
+	return message
+}
+
+func pullAdvice(reason string) string {
+	if reason == "ErrImageNeverPull" {
+		return "change --node-pod-pull-policy or --node-pod-image"
+	}
+	return "set a mirror with --node-pod-image, or a --node-pod-pull-secret"
 }
 
 // short is a stranger's text, cut to what a message can bear.

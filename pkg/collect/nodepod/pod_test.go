@@ -207,3 +207,16 @@ func TestWaits(t *testing.T) {
 		t.Errorf("lacks %v", got)
 	}
 }
+
+func TestPullCauseOmitsTheImage(t *testing.T) {
+	for message, want := range map[string]string{
+		`Back-off pulling image "r.example/box:1"`:                                                             "",
+		`failed to resolve reference "r.example/box:1": r.example/box:1: not found`:                            "not found",
+		`failed to pull "r.example/box:1": Head "https://r.example/v2/box/manifests/1": dial tcp: i/o timeout`: "dial tcp: i/o timeout",
+		"pull QPS exceeded": "pull QPS exceeded",
+	} {
+		if got := pullCause(message, "r.example/box:1"); got != want {
+			t.Errorf("%s: got %q, want %q", message, got, want)
+		}
+	}
+}
