@@ -146,13 +146,8 @@ func (m Manager) Redirect(object string) report.Cautions {
 	switch {
 	case !m.Known():
 		return nil
-	case m.Tool == OLM, m.builtIn:
+	case m.Tool == OLM, m.Tool == Helm, m.builtIn:
 		otherwise = "."
-	case m.Tool == Helm && m.Owner == nil && m.editable == "":
-		// The fix has a step for the values, so the caution gives only the reason.
-		return report.Warn(report.CautionReverted, fmt.Sprintf("%s manages %s: the next upgrade reverts a change that is not in its values.", check.Sentence(m.name()), object))
-	case m.Tool == Helm:
-		otherwise = ", or the next upgrade reverts it."
 	case m.SyncsManifests():
 		otherwise = ", or the next sync reverts it."
 	}

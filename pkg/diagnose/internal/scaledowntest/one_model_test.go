@@ -58,8 +58,9 @@ func TestExplainAndPlanAgree(t *testing.T) {
 				step := steps[i]
 				var kinds []report.CautionKind
 				for _, warning := range step.Warnings.Essential() {
-					if kinds = append(kinds, warning.Kind); !slices.Contains(fix.Cautions, warning) {
-						t.Errorf("only plan warns: %s", warning.Text)
+					want := warning.Kind != report.CautionReverted // explain has a step for the values instead
+					if kinds = append(kinds, warning.Kind); slices.Contains(fix.Cautions, warning) != want {
+						t.Errorf("explain should warn (%t): %s", want, warning.Text)
 					}
 				}
 				if target == c.target && (step.Risk != c.risk || !slices.Equal(kinds, c.warnings) || (step.Command != "") != c.command || (fix.YAML == "") != c.command) {

@@ -62,6 +62,10 @@ func (r *Router) Route(subject report.Subject, remedy check.Remedy) (check.Remed
 	remedy.Settings, remedy.Routed = slices.Clone(remedy.Settings), true
 	x := &routing{Router: r, subject: subject, remedy: remedy}
 	pod := r.podOf(subject)
+	// The steps will name the values. A plan keeps the warning, because its screen shows no steps.
+	if subject.Kind != "" && r.editsOnlyValues(remedy.Steps, pod) {
+		x.remedy.Cautions = slices.DeleteFunc(slices.Clone(remedy.Cautions), func(c report.Caution) bool { return c.Kind == report.CautionReverted })
+	}
 	var steps change.Steps
 	for _, step := range remedy.Steps {
 		steps = steps.Then(x.step(step, r.objectOf(step, pod)))
@@ -101,6 +105,19 @@ func (r *Router) Route(subject report.Subject, remedy check.Remedy) (check.Remed
 	}
 	x.remedy.Steps = steps
 	return x.remedy, located
+}
+
+// editsOnlyValues reports whether every edit of a managed object is made in the values of a Helm release.
+func (r *Router) editsOnlyValues(steps change.Steps, pod *facts.Pod) (found bool) {
+	for _, step := range steps {
+		switch o := r.objectOf(step, pod); {
+		case o != nil && o.FromChart() && o.Manager.Tool == facts.Helm:
+			found = true
+		case step.InSource, len(step.Edits) > 0 && r.read(step.Edits[0].Object, pod).Manager.Known():
+			return false
+		}
+	}
+	return found
 }
 
 func (x *routing) step(step change.Step, o *object) change.Steps {
