@@ -180,6 +180,8 @@ func planSaving(plan *report.Plan) string {
 	switch {
 	case plan.Applied == nil:
 		return stepsHeadline(plan, amount, after)
+	case keepsSize(plan):
+		return fmt.Sprintf("The total stays at %s.", after)
 	case share > 0:
 		return fmt.Sprintf("The change saves %s and leaves %s.", amount, after)
 	case share < 0, plan.SavesShare == nil && plan.Saves.CPUs < 0:
@@ -188,13 +190,22 @@ func planSaving(plan *report.Plan) string {
 	return fmt.Sprintf("The change saves nothing and leaves %s.", after)
 }
 
+// keepsSize reports whether the nodes and their cost stay as they are, with or without the -f files.
+func keepsSize(plan *report.Plan) bool {
+	if plan.Applied == nil || plan.Settled == nil || len(plan.Steps) == 0 {
+		return false
+	}
+	now := planSize(plan.Now)
+	return planSize(*plan.Settled) == now && planSize(plan.Steps[len(plan.Steps)-1].After) == now
+}
+
 // planOutlook is what happens without a change, as far as the headline does not say it.
 func planOutlook(r report.Report) (lines []string) {
 	plan := r.Plan
 	if plan.Applied != nil {
 		lines = changeOf(r).details
 	}
-	if plan.Saves != nil && len(plan.Steps) > 0 {
+	if plan.Saves != nil && len(plan.Steps) > 0 && !keepsSize(plan) {
 		lines = append(lines, "Now: "+planForecast(plan))
 		if removesAll := plan.Applied == nil && plan.Steps[len(plan.Steps)-1].After.Nodes == 0; removesAll {
 			lines = append(lines, "Only autoscaled nodes are counted. Their pods fit on the other nodes.")
@@ -228,7 +239,8 @@ func planPools(plan *report.Plan) table {
 	if slices.ContainsFunc(plan.Pools, func(p report.PlanPool) bool { return p.NodeGroup }) {
 		t.columns[0].head = "POOL"
 	}
-	if plan.Settled != nil {
+	settles := slices.ContainsFunc(plan.Pools, func(p report.PlanPool) bool { return p.Settled != nil && planSize(*p.Settled) != planSize(p.Now) })
+	if settles {
 		t.columns = append(t.columns, column{head: "NODES", figure: true}, column{head: "NO CHANGE", figure: true})
 	}
 	if len(plan.Steps) > 0 {
@@ -236,6 +248,9 @@ func planPools(plan *report.Plan) table {
 	}
 	for _, pool := range plan.Pools {
 		row := []string{Escape(pool.Name)}
+		if !settles { // the forecast would repeat the present size
+			pool.Settled = nil
+		}
 		for _, size := range []*report.PlanSize{&pool.Now, pool.Settled, pool.After} {
 			if size != nil {
 				row = append(row, strconv.Itoa(size.Nodes), planMoney(*size))
@@ -287,6 +302,12 @@ func planSteps(plan *report.Plan, width, maxChanges int) table {
 			} else {
 				t.add("", line)
 			}
+		}
+	}
+	if plan.Applied != nil { // the headline says whether pods move
+		t.columns = t.columns[:len(t.columns)-1]
+		for i, row := range t.rows {
+			t.rows[i] = row[:min(len(row), len(t.columns))]
 		}
 	}
 	return t

@@ -71,20 +71,19 @@ func uncheckedNames(unchecked []report.PlanUnchecked) string {
 
 // driftHeadline uses the verb replaces unless some of the nodes would stay.
 func driftHeadline(all []report.PlanDrift, replaces, drifts string, r report.Report) string {
-	var pools, fields []string
+	var pools []string
 	nodes, verb := 0, replaces
 	for _, d := range all {
 		nodes, pools = nodes+len(d.Nodes), append(pools, d.NodePool)
-		for _, field := range slices.Concat(d.Fields, d.NodeClassFields) {
-			fields = appendNew(fields, field)
-		}
 		if d.AtOnce == 0 || d.Held > 0 || stuck(d, r) > 0 {
 			verb = drifts
 		}
 	}
-	text := fmt.Sprintf("This change %s %s of %s (%s)", verb, planCount(nodes, "node"), planSome(pools), planSome(fields))
+	if len(all) > 1 {
+		return fmt.Sprintf("This change %s %s of NodePools %s.", verb, planCount(nodes, "node"), planSome(pools))
+	}
+	text := fmt.Sprintf("This change %s %s of NodePool %s", verb, planCount(nodes, "node"), pools[0])
 	switch d := all[0]; {
-	case len(all) > 1:
 	case d.AtOnce == 0:
 		text += ", and its budgets allow no replacement within a week"
 	case d.Held < len(d.Nodes):
@@ -95,7 +94,7 @@ func driftHeadline(all []report.PlanDrift, replaces, drifts string, r report.Rep
 
 func driftPace(d report.PlanDrift, r report.Report) string {
 	if !d.Starts.After(r.ObservedAt.Time) {
-		return fmt.Sprintf("%d at a time, starting at once", d.AtOnce)
+		return fmt.Sprintf("%d at a time, starting immediately", d.AtOnce)
 	}
 	return fmt.Sprintf("%d at a time, from %s", d.AtOnce, d.Starts.In(time.UTC).Format("Mon 15:04 UTC"))
 }
@@ -108,31 +107,34 @@ func stuck(d report.PlanDrift, r report.Report) int {
 	return max(d.Remaining-d.Held, 0)
 }
 
-func driftDetails(d report.PlanDrift, certain, withPace bool, r report.Report) string {
+func driftDetails(d report.PlanDrift, certain, severalPools bool, r report.Report) string {
 	var causes []string
 	if len(d.Fields) > 0 {
-		causes = append(causes, strings.Join(d.Fields, ", ")+" of its template")
+		causes = append(causes, strings.Join(d.Fields, ", ")+" in the NodePool's template")
 	}
 	if d.NodeClass != "" {
-		causes = append(causes, strings.Join(d.NodeClassFields, ", ")+" of "+d.NodeClass)
+		causes = append(causes, strings.Join(d.NodeClassFields, ", ")+" in "+d.NodeClass)
 	}
 	verb := "would drift"
 	if !certain {
 		verb = "may drift"
 	}
-	text := fmt.Sprintf("NodePool %s: %s %s by %s", d.NodePool, planCount(len(d.Nodes), "node"), verb, strings.Join(causes, " and "))
-	switch {
-	case withPace && d.AtOnce == 0:
-		text += ". Its budgets allow no replacement within a week"
-	case withPace && d.Held < len(d.Nodes):
-		text += ", " + driftPace(d, r)
+	var sentences []string
+	switch text := fmt.Sprintf("NodePool %s: %s %s", d.NodePool, planCount(len(d.Nodes), "node"), verb); {
+	case !severalPools: // the headline has the count and the pace
+	case d.AtOnce == 0:
+		sentences = []string{text + ".", "Its budgets allow no replacement within a week."}
+	case d.Held < len(d.Nodes):
+		sentences = []string{text + ", " + driftPace(d, r) + "."}
+	default:
+		sentences = []string{text + "."}
 	}
-	sentences := []string{text + "."}
+	sentences = append(sentences, "The cause is the change to "+strings.Join(causes, " and ")+".")
 	if !certain {
-		sentences = append(sentences, "Only the cloud knows what the new terms select.")
+		sentences = append(sentences, "Only the cloud provider knows what the new terms select.")
 	}
 	if len(d.Moves) > 0 && d.AtOnce > 0 {
-		sentences = append(sentences, "Pods move: "+planSome(d.Moves)+".")
+		sentences = append(sentences, "Pods of "+planSome(d.Moves)+" would move.")
 	}
 	if d.Held > 0 {
 		sentences = append(sentences, fmt.Sprintf("%s cannot be replaced: %s.", planCount(d.Held, "node"), planSome(d.HeldBy)))

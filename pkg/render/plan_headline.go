@@ -22,11 +22,11 @@ func stepsHeadline(plan *report.Plan, total, after string) string {
 	}
 	switch {
 	case owners == 0:
-		return all(planCount(settings, "change") + " of settings")
+		return all(planCount(settings, "configuration change"))
 	case plan.SettingsSave == nil || plan.OwnersSave == nil:
-		return "Every saving needs the workloads' owners. " + all(planCount(owners, "step"))
+		return all(planCount(owners, "step")) + " Ask the workloads' owners first."
 	}
-	return fmt.Sprintf("%s of settings %s %s. %s, worth %s, %s the workloads' owners. All steps leave %s.", planCount(settings, "change"), verb(settings, "save"),
+	return fmt.Sprintf("%s %s %s. %s, worth %s, %s the consent of the workloads' owners. All steps leave %s.", planCount(settings, "configuration change"), verb(settings, "save"),
 		monthlyOrCPUs(*plan.SettingsSave), planCount(owners, "more step"), monthlyOrCPUs(*plan.OwnersSave), verb(owners, "need"), after)
 }
 
