@@ -13,3 +13,11 @@ func TestHeadline(t *testing.T) {
 		}
 	}
 }
+
+func TestCutAtWord(t *testing.T) {
+	for text, want := range map[string]string{"short": "short", "all types, exceed": "all types…", "a verylongsingleword": "a verylongsi…"} {
+		if got := CutAtWord(text, 12); got != want {
+			t.Errorf("%q became %q, want %q", text, got, want)
+		}
+	}
+}

@@ -116,6 +116,8 @@ func Mark(findings []Finding, lead int) {
 func redundant(lead, f Finding) bool {
 	tunesBudgets := f.Code.Has(report.Budgeted) && f.Code.Role() == report.RoleContext
 	switch {
+	case f.Code == report.InitContainerHoldsCPUs:
+		return lead.Reason == ReasonHeldByInitContainer
 	case f.Code.Has(report.ChildProcess):
 		return lead.Category() == report.CategoryOOMKill && lead.Subject == f.Subject
 	case f.Code.Has(report.Minor) && f.Code.Group() == report.GroupShrinking: // why a node stays was not the question

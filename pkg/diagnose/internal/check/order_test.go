@@ -48,3 +48,13 @@ func TestHarmOrdersEqualFindings(t *testing.T) {
 		t.Errorf("%s leads, although it waits less", findings[0].Subject.Container)
 	}
 }
+
+func TestInitContainerIsNoNoteIfItIsTheCause(t *testing.T) {
+	findings := []Finding{finding(report.CPUsExhausted, report.Proven, "app"), finding(report.InitContainerHoldsCPUs, report.Proven, "init")}
+	for reason, want := range map[report.Reason]bool{"": false, ReasonHeldByInitContainer: true} {
+		findings[0].Reason = reason
+		if Mark(findings, 0); findings[1].Repeats != want {
+			t.Errorf("reason %q: Repeats should be %t", reason, want)
+		}
+	}
+}

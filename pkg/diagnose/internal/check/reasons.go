@@ -14,3 +14,6 @@ const ReasonNotChecked report.Reason = "NotChecked"
 
 // TitlePartlyChecked leads where some checks passed and others could not run.
 const TitlePartlyChecked = "Partly checked"
+
+// ReasonHeldByInitContainer marks a rejection for CPUs that completed init containers still hold.
+const ReasonHeldByInitContainer report.Reason = "HeldByInitContainer"

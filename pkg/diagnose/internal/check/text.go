@@ -219,3 +219,16 @@ const LongestHeadline = 78
 func Sentences(parts ...string) string {
 	return strings.Join(slices.DeleteFunc(parts, func(s string) bool { return s == "" }), " ")
 }
+
+// CutAtWord truncates a message like [Cut], but after a whole word unless that drops more than half.
+func CutAtWord(s string, most int) string {
+	r := []rune(s)
+	if len(r) <= most {
+		return s
+	}
+	kept := string(r[:most+1])
+	if end := strings.LastIndexByte(kept, ' '); end > len(kept)/2 {
+		return strings.TrimRight(kept[:end], " ,:;") + "…"
+	}
+	return Cut(s, most)
+}

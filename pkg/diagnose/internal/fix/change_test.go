@@ -34,6 +34,7 @@ type scene struct {
 	lists      map[string]string
 	nodeMemory string
 	nodeLabels string
+	noNodes    bool
 	configz    string
 	gaps       string
 	ask        func(*facts.Pod) check.Remedy
@@ -116,6 +117,9 @@ func (s scene) snapshot(t *testing.T) *snapshot.Snapshot {
 		lists[name] = items
 	}
 	lists["pods"], lists["nodes"] = pod+","+lists["pods"], node+","+lists["nodes"]
+	if s.noNodes {
+		delete(lists, "nodes")
+	}
 	files := fstest.MapFS{"bundle.json": {Data: []byte(`{"formatVersion":1,"capturedAt":"2026-12-10T12:00:00Z"}`)},
 		"nodes/n/configz.json": {Data: []byte(`{"kubeletconfig":{` + s.configz + `}}`)}}
 	if strings.Contains(s.configz, staticCPUs) {
@@ -416,6 +420,8 @@ func TestOnlyChecksThatRanAreNamed(t *testing.T) {
 		"requests stay": {edits: []string{resized(limit("512Mi"))}, command: true, passed: []report.CheckName{ranges, quotas}},
 		"no LimitRanges": {lists: map[string]string{"limitranges": "-"}, edits: []string{resized(limit("512Mi"))}, command: true,
 			outcome: "notChecked/LimitRangeUnreadable", passed: []report.CheckName{quotas}},
+		"no nodes": {metadata: ofDeployment, resources: guaranteed, lists: deployment, edits: raised, command: true, noNodes: true,
+			outcome: "notChecked/NodeUnreadable", warns: "Free capacity on the nodes was not read."},
 		"no static policy": {metadata: ofDeployment, resources: guaranteed, lists: deployment, edits: raised, command: true,
 			passed: []report.CheckName{ranges, quotas, report.CheckScheduler}},
 		"static policy": {metadata: ofDeployment, resources: guaranteed, lists: deployment, configz: staticCPUs, edits: raised, command: true,

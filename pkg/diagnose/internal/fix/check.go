@@ -211,7 +211,7 @@ func (v verdict) qosChange() string {
 	c := v.intent.pod
 	// By the spec, as the new class is: a class that only the status has is not changed by the fix.
 	if before := alloc.QOSClass(&corev1.Pod{Spec: c.Object.Spec}, c.Rules); v.result != nil && v.result.Status.QOSClass != before {
-		return fmt.Sprintf("Its QoS class changes from %s to %s.", before, v.result.Status.QOSClass)
+		return fmt.Sprintf("The pod's QoS class changes from %s to %s.", before, v.result.Status.QOSClass)
 	}
 	return ""
 }

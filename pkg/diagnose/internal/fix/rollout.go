@@ -146,7 +146,7 @@ func jobIsOver(job *batchv1.Job) bool {
 }
 
 func deleting(why string, pods ...*corev1.Pod) followUp {
-	f := followUp{why: fmt.Sprintf("%s Delete the %s.", why, check.Noun(len(pods), "pod"))}
+	f := followUp{why: fmt.Sprintf("%s Delete %s the change.", why, check.Verb(len(pods), "the pod, so that its replacement gets", "the pods, so that their replacements get"))}
 	var names []string
 	var edits []change.Edit
 	for _, p := range pods {

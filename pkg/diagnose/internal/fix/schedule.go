@@ -57,7 +57,7 @@ func (v *verdict) schedule(surge bool) {
 	}
 	switch {
 	case nearestNode == "":
-		v.recordUnchecked(notChecked(NodeUnreadable, "No node that could take the pod was read with its pods."))
+		v.recordUnchecked(notChecked(NodeUnreadable, "Free capacity on the nodes was not read."))
 	case slots >= max(needed, 1):
 		v.passed = append(v.passed, report.CheckScheduler)
 	case pinned:

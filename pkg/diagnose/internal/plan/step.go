@@ -26,7 +26,7 @@ func (r *result) advice(from *outcome, st step) Step {
 	out := Step{Remedy: check.Remedy{Steps: st.steps, Risk: described.Risk, Cautions: described.Warnings}, Effect: r.effect(from, st.outcome),
 		Starts: cmp.Or(st.world.Starts(), r.goal.wait.at)}
 	if first := st.fixes[0]; len(described.Changes) > 1 {
-		out.Summary = "Change " + check.Join(byTarget(st.fixes)) + " together."
+		out.Summary = "Make these changes together: " + check.Join(byTarget(st.fixes)) + "."
 	} else {
 		out.Summary, out.Short = cmp.Or(first.advice, check.Sentence(described.Summary)+"."), first.action
 	}

@@ -136,10 +136,10 @@ func LargestRequests(pods []*corev1.Pod, name corev1.ResourceName) []report.Figu
 		if name == corev1.ResourceCPU {
 			amount = check.Cores(float64(sums[owner]) / 1000)
 		}
-		parts = append(parts, check.Cut(owner, 100)+" ("+amount+")")
+		parts = append(parts, check.Cut(owner, 100)+" requests "+amount)
 	}
 	if len(parts) == 0 {
 		return nil
 	}
-	return []report.Figure{{Name: "largest", Text: "requests: " + strings.Join(parts, ", ")}}
+	return []report.Figure{{Name: "largest", Text: strings.Join(parts, ", ")}}
 }

@@ -64,7 +64,7 @@ func (n *Node) PDBFinding(pdb *policyv1.PodDisruptionBudget, pods []string, besi
 	}
 	f.Remedies = FixerOf(n.in).Remedies(block)
 	if len(f.Remedies) == 0 {
-		f.Remedies = []check.Remedy{{Summary: "Find out why the other selected pods are unhealthy. The PodDisruptionBudget allows an eviction once they are ready.",
+		f.Remedies = []check.Remedy{{Summary: "Find out why the pods of the PodDisruptionBudget are not ready. It allows an eviction once they are ready.",
 			Steps: change.Describe(PDBObject(pdb))}}
 		if pod := n.unplaced(pdb); pod != nil && s.CurrentHealthy >= s.DesiredHealthy {
 			f.Remedies = []check.Remedy{{Summary: fmt.Sprintf("Find out why pod %s is Pending: eviction is allowed once it runs. If a drain cordoned all other nodes, uncordon one.", pod.Name),

@@ -184,9 +184,9 @@ func (p ProbeFailure) Answer() (text, fix string) {
 	if result.Headline != "" {
 		return result.Headline, fix
 	}
-	const longest = 50
+	const longest = 100
 	line, _, _ := strings.Cut(text, "\n")
-	return check.Cut(line, longest), fix
+	return check.CutAtWord(line, longest), fix
 }
 
 // probeResultPrefix precedes the result in an Unhealthy event. The kubelet writes "errored" if it could not run the probe.

@@ -113,7 +113,7 @@ func (n *nodeView) heldForInit(f *check.Finding, lacking int) {
 		return
 	}
 	f.Summary += " " + strings.Join(texts, "; ") + "."
-	f.Reason, f.ShortFix = "HeldByInitContainer", "resize the init container"
+	f.Reason, f.ShortFix = check.ReasonHeldByInitContainer, "resize the init container"
 	why := texts[0]
 	if len(texts) > 1 {
 		why += fmt.Sprintf(", and more by init containers of %s", check.Plural(len(texts)-1, "other pod"))

@@ -132,7 +132,7 @@ func (n *nodeView) groupConflict(a *admissionReplay, container string, subject r
 		w := resourceHints{name: string(r.Type), need: r.Size}
 		w.free, w.total = a.memoryByNode(w.name)
 		if most, _ := w.most(1); most < r.Size || headline == "" {
-			headline = fmt.Sprintf("%s fits no single NUMA node, and existing allocations prevent spanning several", w.amount(w.need))
+			headline = fmt.Sprintf("%s fits on no single NUMA node, and other allocations prevent a split", w.amount(w.need))
 			figures = a.groupFigures(w, n.Name)
 		}
 	}

@@ -42,7 +42,7 @@ func cpuLimitBelowNodeCPUs(c *Pod) []check.Finding {
 			c.APIEvidence("status.capacity.cpu", fmt.Sprint(c.Node.Object.Status.Capacity.Cpu().Value()), "what a runtime unaware of the limit counts"))
 		f.Harm = 1 - run/period
 		f.Arithmetic = fmt.Sprintf("%d µs / %d threads = %s; %s − %s = %s", own.Max.Quota, cpus, check.Usec(run), check.Usec(period), check.Usec(run), check.Usec(period-run))
-		f.Headline = fmt.Sprintf("the limit is %s, but a runtime may see %d CPUs", check.Cores(quota/period), cpus)
+		f.Headline = fmt.Sprintf("limits.cpu is %s, but the app may start threads for %d CPUs", check.Cores(quota/period), cpus)
 		f.Figures = []report.Figure{report.FigureNote.Row(fmt.Sprintf("%d threads would run for %s of each %s and be throttled for the rest", cpus, check.Usec(run), check.Usec(period)))}
 		r := cpulimit.ThreadsOf(c.Pod, k.Container)
 		f.Because = append(f.Because, r.Evidence...)

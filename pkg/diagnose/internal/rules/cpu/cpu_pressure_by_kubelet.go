@@ -60,7 +60,7 @@ func (c *Pod) pressureFinding(k facts.Container, waited, used float64) check.Fin
 		fmt.Sprintf("Container %s has no CPU limit, uses %s, and waited for a CPU %s of the last 10 s: %s.", k.Name, check.Cores(used), check.Percent(waited), why),
 		report.Evidence{Source: nodepressure.StatsSource, Field: "cpu.psi.some.avg10", Value: fmt.Sprintf("%.2f", 100*waited), Means: "percent of the time in which a thread waited for a CPU"},
 		c.PodField(k.Field("spec")+".resources.limits[cpu]", "none", "no quota throttles it"))
-	f.Reason, f.Headline = "CPUPressure", fmt.Sprintf("waited for a CPU %s of the last 10 s, without a CPU limit", check.Percent(waited))
+	f.Reason, f.Headline = "CPUPressure", fmt.Sprintf("waited for a CPU %s of the last 10 s, although it has no CPU limit", check.Percent(waited))
 	f.Figures = []report.Figure{{Name: "waiting", Share: &waited, Text: check.Percent(waited) + " of the time for a CPU, while using " + check.Cores(used)}}
 	// PSI shows the wait, but not for whom. Only a node without idle CPUs points to other containers.
 	if f.Harm = waited; known && t.used >= busyShare*t.cpus {

@@ -58,9 +58,9 @@ func (p *Pool) withVerdict(findings []check.Finding) []check.Finding {
 	f := check.NewFinding(report.BudgetsSound, report.Proven, p.Subject(),
 		fmt.Sprintf("No mistakes were found in the disruption budgets of NodePool %s.", p.Object.Name),
 		p.Field("spec.disruption.budgets", check.Plural(len(p.Spec.Budgets), "budget"), "checked in every minute of the week"))
-	f.Headline = "no mistakes found in the disruption budgets"
+	f.Headline = "its disruption budgets passed all checks"
 	if p.inValues() {
-		f.Headline = "no mistakes found in the budgets that the values show"
+		f.Headline = "the budgets in the values passed all checks"
 		f.Cap(report.Likely)
 	}
 	return append(findings, f)

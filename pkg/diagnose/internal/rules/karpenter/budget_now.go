@@ -108,7 +108,7 @@ func (p *Pool) nowText() (text string, open bool) {
 	}
 	if len(groups) == 1 {
 		if busy := len(groups[0].states[0].Usage.Consumers); busy > 0 && !groups[0].closed {
-			return fmt.Sprintf("%s can be disrupted%s, besides %d in use", groups[0].amount, groups[0].until, busy), open
+			return fmt.Sprintf("%s can be disrupted%s; %d more already %s the budget", groups[0].amount, groups[0].until, busy, check.Verb(busy, "uses", "use")), open
 		}
 		return groups[0].amount + " can be disrupted at a time" + groups[0].until, open
 	}

@@ -41,12 +41,12 @@ func budgetWish(p *Pool) []check.Finding {
 		}
 		opened = opened.Or(w.Blocked(reason).Without(edit.week.Blocked(reason)))
 	}
-	headline := fmt.Sprintf("the budgets allow %s for %s a week that must be blocked", joinReasons(reasons), scaledown.Span(open.Length()))
+	headline := fmt.Sprintf("%s a week that you want blocked still allow %s", scaledown.Span(open.Length()), joinReasons(reasons))
 	if len(reasons) == 0 {
-		headline = fmt.Sprintf("the budgets block %s, which must be allowed", p.timesText(opened))
+		headline = fmt.Sprintf("the budgets block %s, which you want allowed", p.timesText(opened))
 	}
 	if len(reasons) == 0 && opened.IsEmpty() {
-		headline = "the budgets allow disruption on dates that must be blocked"
+		headline = "the budgets allow disruption on dates that you want blocked"
 	}
 	f := check.NewFinding(report.BudgetWishUnmet, report.Proven, p.Subject(), fmt.Sprintf("In NodePool %s, %s.", p.Object.Name, headline), proof)
 	// The API server would reject a list with unknown fields, and a time zone moves the window that the wish builds on.

@@ -69,8 +69,12 @@ func nodeClaimNotInitialized(n *nodeCase) []check.Finding {
 	switch {
 	case n.lost():
 		f.Headline = "the Node was deleted, but its NodeClaim remains"
+	case n.State.Node != nil && len(n.leftTaints()) > 0:
+		f.Headline = check.Headline("not initialized: startup taint " + n.leftTaints()[0].Key + " is still on the node")
+	case n.State.Node != nil && n.State.Registered() && n.State.ReadyStatus() != corev1.ConditionTrue:
+		f.Headline = "not initialized: the node is not Ready"
 	case len(held) > 0:
-		f.Headline = "not initialized: " + check.Cut(held[0], 60)
+		f.Headline = "not initialized: " + check.CutAtWord(held[0], 60)
 	}
 	f.Remedies = n.initialize()
 	switch m, known := n.waitsFor(); {

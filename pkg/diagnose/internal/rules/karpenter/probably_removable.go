@@ -32,9 +32,9 @@ func (n *nodeCase) probablyRemovable() check.Finding {
 	leaves := fmt.Sprintf("the disruption budgets of NodePool %s allow %s for %s", n.pool.Object.Name, Amount(RemainingOf(s)), s.Reason)
 	c := n.contradicted()
 	but, because := c.clause, c.because
-	var summary, headline, sum string
+	var summary, headline, outlook, sum string
 	if s.Reason == karpenter.Empty {
-		headline = "the node is empty and has no known blocker"
+		headline, outlook = "the node is empty and has no known blocker", "the node is empty"
 		empty := "it is empty, with no pod to move"
 		if cheap, proof := n.costNothing(); cheap > 0 {
 			empty = fmt.Sprintf("Karpenter treats it as empty, because evicting its %s has no disruption cost, and does not simulate rescheduling", check.Plural(cheap, "pod"))
@@ -43,7 +43,8 @@ func (n *nodeCase) probablyRemovable() check.Finding {
 		summary = fmt.Sprintf("No known blocker applies to %s: %s, and %s, so Karpenter will probably remove it%s.", lowerTitle(n), empty, leaves, but)
 	} else {
 		var plan string
-		headline, plan = n.planText()
+		outlook, plan = n.planText()
+		headline = check.Headline("no known blocker, and " + outlook)
 		summary = fmt.Sprintf("No known blocker applies to %s: in the simulation %s, and %s, so Karpenter will probably consolidate it, alone or with other nodes%s.", lowerTitle(n), plan, leaves, but)
 		proof, room := scaledown.MovesEvidence(n.outcome().Moves)
 		because, sum = append(proof, because...), room
@@ -77,7 +78,7 @@ func (n *nodeCase) probablyRemovable() check.Finding {
 	}
 	if c.headline != "" {
 		f.Title, f.Headline = "Not removed yet", c.headline
-		f.Figures = append([]report.Figure{report.FigureNote.Row(check.Sentence(headline) + ".")}, f.Figures...)
+		f.Figures = append([]report.Figure{report.FigureNote.Row(check.Sentence(outlook) + ".")}, f.Figures...)
 		f.Remedies = []check.Remedy{{Summary: "Check " + scaledown.LogOf(n.Cluster.Cluster, support.Karpenter) + " for this node, and for timeouts or failed validations of consolidation."}}
 	}
 	return f
@@ -98,24 +99,22 @@ func (n *nodeCase) describeStaysAfter(f *check.Finding, empty *disruption.Node) 
 	f.Remedies = []check.Remedy{check.NoChange("Karpenter removes the empty node instead.")}
 }
 
-const noBlocker = "no known blocker, and "
-
-// planText says where the pods of a node go, as a headline and as a clause.
-func (n *nodeCase) planText() (headline, clause string) {
+// planText says where the pods of a node go, briefly and in full.
+func (n *nodeCase) planText() (brief, clause string) {
 	v := n.outcome()
 	if merged := n.mergedWith(); merged != nil {
 		others := check.Plural(len(merged.Removed)-1, "other node")
-		return noBlocker + "it can be consolidated together with " + others, "it is needed alone, but multi-node consolidation removes it together with " + others
+		return "it can be consolidated together with " + others, "it is needed alone, but multi-node consolidation removes it together with " + others
 	}
 	if r := v.Replacement; r != nil {
 		clause = fmt.Sprintf("a %s (%s, %s, NodePool %s) replaces it", r.InstanceType, r.CapacityType, r.Zone, r.NodePool)
 		if r.Estimated {
 			clause += ", whose allocatable resources are an estimate"
 		}
-		return check.Headline(noBlocker + "a cheaper " + r.InstanceType + " can replace the node"), clause
+		return "a cheaper " + r.InstanceType + " can replace the node", clause
 	}
 	pods := len(v.Moves)
-	return noBlocker + check.Verb(pods, "the node's pod fits", fmt.Sprintf("the node's %d pods fit", pods)) + " elsewhere",
+	return check.Verb(pods, "the node's pod fits", fmt.Sprintf("the node's %d pods fit", pods)) + " elsewhere",
 		fmt.Sprintf("%s (%s)", check.Verb(pods, "its pod fits on another node", fmt.Sprintf("its %d pods fit on other nodes", pods)), scaledown.MovesText(v.Moves))
 }
 

@@ -156,7 +156,7 @@ func labelRemedy(c *facts.Pod, nodes []corev1.Node, d requiredLabel, has []strin
 	case slices.Contains(machineLabels, key):
 		return check.Remedy{Summary: fmt.Sprintf("Add a node with %s, or select in the pod template what the nodes have.", d.text()), Steps: listLabels(c)}
 	case len(has) > 0 && len(has) <= 3:
-		return check.Remedy{Summary: fmt.Sprintf("Correct it in the pod template, if a node with %s is meant; else give a node the label.", check.Join(has)), Steps: listLabels(c)}
+		return check.Remedy{Summary: fmt.Sprintf("If the pod should run on a node with %s, correct the selector in the pod template. Otherwise, add the label to a node.", check.Join(has)), Steps: listLabels(c)}
 	case d.is.Operator == corev1.NodeSelectorOpIn || d.is.Operator == corev1.NodeSelectorOpExists:
 		value := ""
 		if len(d.is.Values) > 0 {

@@ -1,6 +1,7 @@
 package nodes
 
 import (
+	"errors"
 	"fmt"
 	"io/fs"
 	"slices"
@@ -75,7 +76,8 @@ func nodeHealthy(n *facts.Node, findings []check.Finding) []check.Finding {
 	}
 	if missing := notChecked(n); len(missing) > 0 {
 		f.Reason, f.Role, f.State = check.ReasonNotChecked, report.RoleUnknown, report.EvidenceMissing.State()
-		f.Title, f.Headline = check.TitlePartlyChecked, "no fault found; not read: "+strings.Join(missing, ", ")
+		f.Title, f.Headline = check.TitlePartlyChecked, "no fault found; not checked: "+strings.Join(missing, ", ")
+		f.Figures = absentLimitNote(n)
 		f.Summary += " Not checked: " + check.Join(missing) + "."
 		f.Cap(report.Likely)
 	} else if missing := notMeasured(n); len(missing) > 0 {
@@ -83,6 +85,16 @@ func nodeHealthy(n *facts.Node, findings []check.Finding) []check.Finding {
 		f.Cap(report.Likely)
 	}
 	return []check.Finding{f}
+}
+
+// absentLimitNote gives a next step if the kubepods cgroup has no memory.max. Reading the node again would not supply that file.
+func absentLimitNote(n *facts.Node) []report.Figure {
+	if g, ok := n.Kubepods(); ok {
+		if _, err := g.MemoryMax(); errors.Is(err, fs.ErrNotExist) {
+			return []report.Figure{report.FigureNote.Row("The kubepods cgroup has no memory.max. Check on the node that /sys/fs/cgroup/cgroup.subtree_control lists memory.")}
+		}
+	}
+	return nil
 }
 
 // notMeasured lists the usage of the node that neither /proc nor the kubelet's statistics gave.

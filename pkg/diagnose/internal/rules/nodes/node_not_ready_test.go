@@ -104,11 +104,11 @@ func notReadyFamily() bundletest.Family {
 	add("other reserved CPUs", down(`E1024 14:37:24.053451 9720 kubelet.go:1480] "Failed to start ContainerManager" err="start cpu manager error: not all reserved cpus: \"0-1\" are present in defaultCpuSet: \"0,2-7\""`),
 		invalid, "ReservedCPUsChanged")
 	add("the log of a kubelet in JSON", down(`192.0.2.9: {"ts":1690001513203.121,"caller":"kubelet/kubelet.go:1480","msg":"Failed to start ContainerManager","err":"start cpu manager error: could not restore state from checkpoint: configured policy \"static\" differs from state checkpoint policy \"none\", please drain this node"}`),
-		invalid, "cpu_manager_state is still that of another policy")
+		invalid, "cpu_manager_state was written under another policy")
 	add("another policy on a node without a shell", bundletest.InOrder(down(`E0722 04:51:53.203121    2011 kubelet.go:1480] "Failed to start ContainerManager" err="start cpu manager error: could not restore state from checkpoint: configured policy \"static\" differs from state checkpoint policy \"none\", please drain this node"`),
 		func(b *bundletest.Bundle) { b.Object().Status.NodeInfo.OSImage = "Talos (v1.4.6)" }), invalid, "the old policy", "rm /host/var/lib/kubelet/cpu_manager_state")
 	add("the log of an old kubelet", down(`F0518 16:36:35.790721    6150 server.go:273] failed to run Kubelet: could not initialize checkpoint manager: could not restore state from checkpoint: configured policy "static" differs from state checkpoint policy "none"`),
-		invalid, "cpu_manager_state is still that of another policy")
+		invalid, "cpu_manager_state was written under another policy")
 	add("the sums of reservedMemory", down(`E0421 12:22:14.000000   29867 server.go:292] "Failed to run kubelet" err="failed to run Kubelet: the total amount \"0\" of type \"memory\" is not equal to the value \"993Mi\" determined by Node Allocatable feature"`),
 		"reserved-memory-mismatch@ proven", `of type \\\"memory\\\"`)
 	add("too many NUMA nodes", down(`E0421 12:22:14.000000   29867 run.go:74] "command failed" err="failed to run Kubelet: unsupported on machines with more than 8 NUMA Nodes"`), "too-many-numa-nodes@ proven")

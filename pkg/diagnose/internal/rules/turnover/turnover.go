@@ -67,6 +67,9 @@ func (p churning) finding() check.Finding {
 		because = append(because[:len(because):len(because)], facts.EventEvidence(*last, "pod "+last.InvolvedObject.Name+", the last of "+strconv.Itoa(n)))
 	}
 	headline := fmt.Sprintf("%s disrupted in %s: %s", check.Plural(p.disrupted(), "node"), window, scaledown.Disruptions(p.Nodes))
+	if reasons := turnover.Reasons(p.Nodes); len(reasons) == 1 {
+		headline = fmt.Sprintf("%s disrupted in %s (%s)", check.Plural(p.disrupted(), "node"), window, reasons[0])
+	}
 	subject, title, withheld := report.Subject{Kind: "NodePool", Name: p.NodePool}, "NodePool", " Fixes that add evictions are withheld."
 	if p.NodeGroup {
 		subject.Kind, title = "NodeGroup", "Node group"

@@ -165,7 +165,7 @@ func (c *Cluster) noteAssumptions(out *report.Check, edits []change.Edit, starts
 func remains(f check.Finding, found []check.Finding) *report.Check {
 	out := &report.Check{Outcome: report.Clears, Detail: "the change removes this blocker."}
 	if !scaledown.Blocks(f) || f.Code.Has(report.Need) {
-		out.Detail = "the change resolves this."
+		out.Detail = "the change removes this cause."
 	}
 	var remaining []string
 	drifted := scaledown.Drifted(found)

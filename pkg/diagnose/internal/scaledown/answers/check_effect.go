@@ -44,7 +44,7 @@ func (c *Cluster) checkNode(after *Cluster, name string, f check.Finding, found 
 			out.Detail = "the change removes this blocker but frees nothing: the node is needed."
 		}
 	case open:
-		out.Detail += " The data are not enough to simulate where the node's pods would go."
+		out.Detail += " Whether the node is then removed is unknown: there is too little data to place its pods."
 	}
 }
 

@@ -29,11 +29,12 @@ func eventStatus(s *snapshot.Snapshot, at time.Time, kind, name string, findings
 	if last == nil {
 		return ""
 	}
+	const threeLines = 185
 	text := last.Reason + ": " + last.Message
 	if age := at.Sub(facts.LastSeen(*last)); age >= time.Minute {
 		text = check.Lasted(age) + " ago, " + text
 	}
-	return check.Cut(text, 2*check.LongestHeadline-26)
+	return check.CutAtWord(text, threeLines)
 }
 
 // contradicted reports whether an event names a blocker that the objects no longer show.

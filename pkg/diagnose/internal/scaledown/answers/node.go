@@ -156,7 +156,7 @@ func (q *NodeQuestion) Verdict(findings []check.Finding) *report.NodeVerdict {
 	for _, cause := range q.listed {
 		b := report.NodeBlocker{Code: cause.Code, Summary: cause.Name, Ends: cause.Ends}
 		if !cause.Until.IsZero() {
-			b.Until, b.Ends = new(metav1.NewTime(cause.Until)), "time passes: "+q.in.Clock(cause.Until)
+			b.Until, b.Ends = new(metav1.NewTime(cause.Until)), "it is "+q.in.Clock(cause.Until)
 		}
 		v.BlockedBy = append(v.BlockedBy, b)
 	}

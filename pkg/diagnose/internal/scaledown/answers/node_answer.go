@@ -32,7 +32,7 @@ func foldBlockers(blockers []scaledown.Cause, findings []check.Finding, lead int
 		for _, cause := range blockers {
 			names = append(names, cause.Name)
 		}
-		d.Figures = append(slices.Clip(d.Figures), report.FigureNote.Row("Also blocked by "+scaledown.Some(names)+". The node is needed regardless."))
+		d.Figures = append(slices.Clip(d.Figures), report.FigureNote.Row("The node would be needed even without "+check.Verb(len(names), "this blocker: ", "these blockers: ")+scaledown.Some(names)+"."))
 	}
 }
 
@@ -46,7 +46,7 @@ func describeNoSaving(d *check.Draft) {
 	if others := fix.Check.RemovedAnyway; len(others) > 0 {
 		text = "None: without the fix, the autoscaler removes " + scaledown.Some(others) + " instead."
 	}
-	d.ShowFirst(report.Figure{Name: "saving", Text: text + " There is nothing to do, unless this very node has to go."})
+	d.ShowFirst(report.Figure{Name: "saving", Text: text + " Apply the fix only if you need the blocked node itself removed."})
 }
 
 // withholdFutileFix takes the edits out of an answer's fix, unless the simulation says that they free the node. The findings keep them.

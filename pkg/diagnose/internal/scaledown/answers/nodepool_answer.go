@@ -43,7 +43,10 @@ func describePool(about string, pool *report.PoolSummary, findings []check.Findi
 		})), nil
 		out.Title, out.Remedies = "", nil
 	case f.Subject.Kind == "Node" && scaledown.AboutSize(f):
-		headline = check.Headline("node " + f.Subject.Name + ": " + out.Headline)
+		headline = "node " + f.Subject.Name + ": " + out.Headline
+		if len(headline) > check.LongestHeadline { // a row has room for the name
+			headline, out.Figures = out.Headline, append(slices.Clip(out.Figures), report.Figure{Name: "example", Text: "node " + f.Subject.Name})
+		}
 	}
 	if headline != "" {
 		out.About, out.Headline = about, headline

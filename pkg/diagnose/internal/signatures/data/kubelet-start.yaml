@@ -323,7 +323,7 @@
 - reason: RuntimeDown
   pattern: '^containerd'
   headline: the container runtime exits at startup
-  fix: Check its log, then {restartRuntime}.
+  fix: Check the runtime's log, then {restartRuntime}.
   shortFix: check the runtime's log
   step: RepairRuntime
   examples:
@@ -347,7 +347,7 @@
 - reason: RuntimeDown
   pattern: '\.sock:? connect:|docker daemon running'
   headline: the container runtime is not running
-  fix: Check its log, then {restartRuntime}. The kubelet reconnects.
+  fix: Check the runtime's log, then {restartRuntime}. The kubelet reconnects.
   shortFix: restart the runtime
   step: RepairRuntime
   examples:
@@ -356,7 +356,7 @@
 - reason: RuntimeUnresponsive
   pattern: 'validate service connection|unable to determine runtime API version'
   headline: the container runtime does not respond
-  fix: Check its log, then {restartRuntime}. The kubelet reconnects.
+  fix: Check the runtime's log, then {restartRuntime}. The kubelet reconnects.
   shortFix: restart the runtime
   step: RepairRuntime
   examples:

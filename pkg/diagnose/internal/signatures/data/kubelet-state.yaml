@@ -10,7 +10,7 @@
 - reason: PolicyChanged
   pattern: 'differs from state checkpoint policy'
   values:
-    problem: is still that of another policy
+    problem: was written under another policy
     code: kubelet-checkpoint-invalid
   examples:
     - configured policy "static" differs from state checkpoint policy "none"
@@ -38,7 +38,7 @@
 - reason: StateFilePolicyChanged
   pattern: '!= policy from state'
   values:
-    problem: is still that of another policy
+    problem: was written under another policy
     code: kubelet-checkpoint-invalid
   examples:
     - policy configured "static" != policy from state file "none"

@@ -2,7 +2,7 @@
 - reason: RuntimeDown
   pattern: 'Cannot connect to the Docker daemon|\.sock:? connect:'
   headline: the container runtime is not running
-  fix: Check its log, then {restartRuntime}.
+  fix: Check the runtime's log, then {restartRuntime}.
   shortFix: restart the runtime
   step: RepairRuntime
   examples:
@@ -10,7 +10,7 @@
 - reason: RuntimeUnresponsive
   pattern: 'container runtime is down'
   headline: the container runtime does not respond
-  fix: Check its log, then {restartRuntime}.
+  fix: Check the runtime's log, then {restartRuntime}.
   shortFix: restart the runtime
   step: RepairRuntime
   examples:
@@ -26,7 +26,7 @@
 - reason: RuntimeNotReady
   pattern: 'container runtime not ready|RuntimeReady=false'
   headline: the container runtime is not ready
-  fix: Check its log, then {restartRuntime}.
+  fix: Check the runtime's log, then {restartRuntime}.
   shortFix: restart the runtime
   step: RepairRuntime
   examples:
