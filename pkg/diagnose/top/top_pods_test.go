@@ -259,7 +259,7 @@ func TestTopKillsAndCPUs(t *testing.T) {
 		// 44 of 110 are counted twice: the first victim of each group kill.
 		{name: "group kills", on: bundletest.OOMGroupPod, kills: "66", cpus: `"" true`},
 		{name: "a kernel that does not count group kills", on: bundletest.OOMGroupPod, edit: func(b *bundletest.Bundle) { b.Put(bundletest.PodGroup, "memory.events", "oom 4\noom_kill 12") }, kills: "12", cpus: `"" true`},
-		{name: "events not read", on: bundletest.OOMPod, edit: func(b *bundletest.Bundle) { b.Drop(bundletest.PodGroup, "memory.events") }, kills: "?", cpus: `"" true`},
+		{name: "only the status shows a kill", on: bundletest.OOMPod, edit: func(b *bundletest.Bundle) { b.Drop(bundletest.PodGroup, "memory.events") }, kills: "1", cpus: `"" true`},
 		{name: "exclusive", on: bundletest.ExclusivePod, kills: "0", cpus: `"2-3" false`},
 		{name: "checkpoint corrupt", on: bundletest.ExclusivePod, edit: func(b *bundletest.Bundle) { bundletest.SpoilChecksum(b, "cpu_manager_state") }, kills: "0", cpus: "?"},
 		{name: "checkpoint not read", on: bundletest.ExclusivePod, edit: func(b *bundletest.Bundle) { delete(b.Files, b.Root("var/lib/kubelet/cpu_manager_state")) }, kills: "0", cpus: "?"},

@@ -119,7 +119,7 @@ func TestBudgetsPage(t *testing.T) {
 		t.Errorf("wrong title or order:\n%s", got)
 	}
 	_, axis, _ := strings.Cut(got, `class="axis"`)
-	if first, _, _ := strings.Cut(axis, "</text>"); !strings.Contains(first, `x1="0%"`) || !strings.HasSuffix(first, "00:00") {
+	if first, _, _ := strings.Cut(axis, "</text>"); !strings.Contains(first, `x1="0.000%"`) || !strings.HasSuffix(first, "00:00") {
 		t.Errorf("a day does not start at midnight: %s", first)
 	}
 }

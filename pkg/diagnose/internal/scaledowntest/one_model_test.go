@@ -58,9 +58,8 @@ func TestExplainAndPlanAgree(t *testing.T) {
 				step := steps[i]
 				var kinds []report.CautionKind
 				for _, warning := range step.Warnings.Essential() {
-					want := warning.Kind != report.CautionReverted // explain has a step for the values instead
-					if kinds = append(kinds, warning.Kind); slices.Contains(fix.Cautions, warning) != want {
-						t.Errorf("explain should warn (%t): %s", want, warning.Text)
+					if kinds = append(kinds, warning.Kind); !slices.Contains(fix.Cautions, warning) {
+						t.Errorf("only plan warns: %s", warning.Text)
 					}
 				}
 				if target == c.target && (step.Risk != c.risk || !slices.Equal(kinds, c.warnings) || (step.Command != "") != c.command || (fix.YAML == "") != c.command) {
@@ -181,5 +180,17 @@ func TestDriftedNodeThatIsAboutToGo(t *testing.T) {
 		if r := withRoom(c.world).explain(t, "x"); r.Answer.Code != c.code || r.Consolidation.Verdict != c.fate {
 			t.Errorf("%s: %+v, %+v", name, r.Answer, r.Consolidation)
 		}
+	}
+}
+
+// The screen of explain has a step for the Helm values. That of plan has no steps, so it names them in a warning.
+func TestFixInHelmValuesIsNotSaidToBeReverted(t *testing.T) {
+	s := must[*snapshot.Snapshot](t)(snapshot.Open("../../testdata/cases/1044-konnectivity-agent-on-every-node/bundle.tar.gz"))
+	if fix := must[report.Report](t)(diagnose.NodePool(s, "default", diagnose.Options{})).Answer.Fix; len(fix.Steps) == 0 || fix.Cautions.Has(report.CautionReverted) {
+		t.Errorf("explain has %+v", fix)
+	}
+	steps := must[report.Report](t)(diagnose.Plan(s, diagnose.PlanOptions{}, diagnose.Options{})).Plan.Steps
+	if !slices.ContainsFunc(steps, func(step report.PlanStep) bool { return step.Warnings.Has(report.CautionReverted) }) {
+		t.Errorf("plan has %+v", steps)
 	}
 }

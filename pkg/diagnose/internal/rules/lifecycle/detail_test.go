@@ -77,7 +77,7 @@ func TestDetails(t *testing.T) {
 			b.Object().Spec.Taints = []corev1.Taint{{Key: "node-role.kubernetes.io/master", Effect: corev1.TaintEffectNoSchedule}}
 		}, []string{"UntoleratedTaint", "kubectl taint nodes n1 node-role.kubernetes.io/master:NoSchedule-"}},
 		{"a label that no node has", labels, selects("disk=ssd"), []string{"no node has the label disk=ssd that it selects", "kubectl label --overwrite nodes n1 disk=ssd"}},
-		{"a label of another value", labels, selects("zone=b"), []string{"no node has the label zone=b", "nodes have zone: a", "if a node with a is meant"}},
+		{"a label of another value", labels, selects("zone=b"), []string{"no node has the label zone=b", "nodes have zone: a", "should run on a node with a"}},
 		{"a label by its old name", labels, selects("node-role.kubernetes.io/master="), []string{"Select node-role.kubernetes.io/control-plane instead"}},
 		{"a node that is gone", labels, selects("kubernetes.io/hostname=n7"), []string{"it selects the node n7, and there is none of that name"}},
 		{"the node has the labels by now", labels, selects("zone=a"), []string{"none"}},
