@@ -182,3 +182,15 @@ func TestDriftedNodeThatIsAboutToGo(t *testing.T) {
 		}
 	}
 }
+
+// The screen of explain has a step for the Helm values. That of plan has no steps, so it names them in a warning.
+func TestFixInHelmValuesIsNotSaidToBeReverted(t *testing.T) {
+	s := must[*snapshot.Snapshot](t)(snapshot.Open("../../testdata/cases/1044-konnectivity-agent-on-every-node/bundle.tar.gz"))
+	if fix := must[report.Report](t)(diagnose.NodePool(s, "default", diagnose.Options{})).Answer.Fix; len(fix.Steps) == 0 || fix.Cautions.Has(report.CautionReverted) {
+		t.Errorf("explain has %+v", fix)
+	}
+	steps := must[report.Report](t)(diagnose.Plan(s, diagnose.PlanOptions{}, diagnose.Options{})).Plan.Steps
+	if !slices.ContainsFunc(steps, func(step report.PlanStep) bool { return step.Warnings.Has(report.CautionReverted) }) {
+		t.Errorf("plan has %+v", steps)
+	}
+}
