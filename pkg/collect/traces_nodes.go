@@ -18,6 +18,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
 	"github.com/noderes/kubectl-noderes/pkg/prometheus"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
 // maxOldNodes limits how many Node objects are read for the nodes from which pods were removed.
@@ -107,7 +108,7 @@ func (c *collector) upgradedNode(ctx context.Context) {
 	})
 }
 
-// podsOn reads the events of the pods that ran on the nodes, in any namespace, and the scaling events that may explain their
+// podsOn reads the events of the pods that ran on the nodes, in any namespace, and the controllers' events that may explain their
 // deletion.
 func (c *collector) podsOn(ctx context.Context, nodes map[string]bool) {
 	all, err := c.listTraces(ctx, "", notOfNodes)
@@ -120,6 +121,12 @@ func (c *collector) podsOn(ctx context.Context, nodes map[string]bool) {
 			pods[t.pod()] = true
 		}
 	}
+	controllers := map[types.NamespacedName]bool{}
+	for pod := range pods {
+		for _, ref := range workload.PossibleOwners(pod.Namespace, pod.Name) {
+			controllers[types.NamespacedName{Namespace: pod.Namespace, Name: ref.Name}] = true
+		}
+	}
 	for _, t := range all {
 		if pods[t.pod()] && t.Role == trace.Deletes {
 			deletedIn[t.pod().Namespace] = true
@@ -127,7 +134,9 @@ func (c *collector) podsOn(ctx context.Context, nodes map[string]bool) {
 	}
 	c.keepTraces(all, func(t traced) bool {
 		scales := t.Role == trace.ScalesUp || t.Role == trace.ScalesDown
-		return pods[t.pod()] || scales && deletedIn[t.object().Namespace]
+		endsUnnamedPods := t.Role == trace.Ends || t.Role == trace.ScalesDown || t.Role == trace.Deletes && t.Combined()
+		of := types.NamespacedName{Namespace: t.object().Namespace, Name: t.object().Name}
+		return pods[t.pod()] || scales && deletedIn[of.Namespace] || endsUnnamedPods && controllers[of]
 	})
 }
 

@@ -289,8 +289,9 @@ func (l *Log) withoutKubelet(r *Record, p *life) bool {
 		if byAutoscaler := n.end.actor == trace.Karpenter || n.end.actor == trace.ClusterAutoscaler; byAutoscaler && r.Controller.Kind != workload.DaemonSet.Kind {
 			return false
 		}
-		r.set(slices.MaxFunc([]time.Time{n.end.at, seen.At}, time.Time.Compare), n.end.verdict.atMost(report.Likely).with(seen.evidence()))
-		return true
+		confidence, ran := l.ranUntil(r, p, seen.At, n.end.at)
+		r.set(slices.MaxFunc([]time.Time{n.end.at, seen.At}, time.Time.Compare), n.end.verdict.atMost(confidence).with(seen.evidence()))
+		return ran
 	}
 	if marked, ok := p.signs.last(trace.Fails, always, forever); ok {
 		r.set(marked.At, verdict{cause: trace.NodeLost, detail: NotReady, confidence: report.Possible, because: []report.Evidence{marked.evidence()}})
@@ -298,4 +299,27 @@ func (l *Log) withoutKubelet(r *Record, p *life) bool {
 		return true
 	}
 	return false
+}
+
+// ranUntil judges whether a pod that was seen once still ran at the end of its node. The kubelet records no stop of containers that have
+// exited or never started, so only the controller shows an earlier end.
+func (l *Log) ranUntil(r *Record, p *life, seen, end time.Time) (confidence report.Confidence, ran bool) {
+	if _, marked := p.signs.last(trace.Fails, end.Add(-together), forever); marked {
+		return report.Likely, true
+	}
+	meanwhile := func(of workload.Subject, is func(Sign) bool) bool {
+		return slices.ContainsFunc(l.signs[of].between(seen.Add(time.Second), end.Add(-skew)), is)
+	}
+	name := workload.Subject{Kind: "Pod", Namespace: r.Subject.Namespace, Name: r.Subject.Name}
+	nameReused := meanwhile(name, func(s Sign) bool { return s.Role == trace.Begins && s.Event.InvolvedObject.UID != p.uid })
+	jobEnded := meanwhile(r.Controller, func(s Sign) bool { return s.Role == trace.Ends })
+	scaledToZero := meanwhile(l.owners.Workload(r.Controller), func(s Sign) bool {
+		return s.Role == trace.ScalesDown && s.Set == r.Controller.Name && s.Size == "0"
+	})
+	unnamedDeletions := meanwhile(r.Controller, func(s Sign) bool { return s.Role == trace.Deletes && s.Combined() })
+	mayComplete := r.Controller.Kind == workload.Job.Kind || r.Controller.Name == ""
+	if confidence = report.Likely; mayComplete || unnamedDeletions {
+		confidence = report.Possible
+	}
+	return confidence, !nameReused && !jobEnded && !scaledToZero
 }

@@ -66,15 +66,18 @@ func spell(r removals.Record) string {
 }
 
 const (
-	pod      = "Pod/web-5d8f-bbbbb/u1"
-	stopped  = "100 " + pod + " kubelet@n1 Killing Stopping container app"
-	deleted  = "100 ReplicaSet/web-5d8f - SuccessfulDelete Deleted pod: web-5d8f-bbbbb"
-	down     = "100 Deployment/web - ScalingReplicaSet Scaled down replica set web-5d8f from 3 to 2"
-	cordon   = " Node/n1 kubelet@n1 NodeNotSchedulable cordoned"
-	removing = " Node/n1 node-controller RemovingNode gone"
-	dbStops  = "100 Pod/db-1/u1 kubelet@n1 Killing Stopping container db"
-	dbDelete = "100 StatefulSet/db - SuccessfulDelete delete Pod db-1 in StatefulSet db successful"
-	dbCreate = "130 StatefulSet/db - SuccessfulCreate create Pod db-1 in StatefulSet db successful"
+	pod        = "Pod/web-5d8f-bbbbb/u1"
+	scheduled  = "10 " + pod + " - Scheduled Successfully assigned shop/web to n1"
+	jobCreates = "10 Job/import - SuccessfulCreate Created pod: import-bbbbb"
+	jobRuns    = "10 Pod/import-bbbbb/u1 - Scheduled Successfully assigned shop/import-bbbbb to n1"
+	stopped    = "100 " + pod + " kubelet@n1 Killing Stopping container app"
+	deleted    = "100 ReplicaSet/web-5d8f - SuccessfulDelete Deleted pod: web-5d8f-bbbbb"
+	down       = "100 Deployment/web - ScalingReplicaSet Scaled down replica set web-5d8f from 3 to 2"
+	cordon     = " Node/n1 kubelet@n1 NodeNotSchedulable cordoned"
+	removing   = " Node/n1 node-controller RemovingNode gone"
+	dbStops    = "100 Pod/db-1/u1 kubelet@n1 Killing Stopping container db"
+	dbDelete   = "100 StatefulSet/db - SuccessfulDelete delete Pod db-1 in StatefulSet db successful"
+	dbCreate   = "130 StatefulSet/db - SuccessfulCreate create Pod db-1 in StatefulSet db successful"
 )
 
 func TestPods(t *testing.T) {
@@ -108,7 +111,16 @@ func TestPods(t *testing.T) {
 		"a dead node": {[]string{"100 " + pod + " node-controller NodeNotReady Node is not ready", "100 Node/n1 node-controller NodeNotReady not ready", "110 Node/n1 cloud DeletingNode no instance", "112" + removing},
 			[]string{"web n1 CloudController NodeLost likely"}},
 		"two dead nodes": {[]string{"100 " + pod + " node-controller NodeNotReady Node is not ready", "100 Node/n1 - NodeNotReady -", "100 Node/n2 - NodeNotReady -", "112" + removing}, []string{"web NodeLost possible"}},
-		"only scheduled": {[]string{"10 " + pod + " - Scheduled Successfully assigned shop/web to n1"}, nil},
+		"only scheduled": {[]string{scheduled}, nil},
+
+		"deleted with its node":     {[]string{scheduled, "900" + removing}, []string{"web n1 NodeDeleted likely"}},
+		"scaled to zero before":     {[]string{scheduled, strings.Replace(down, "to 2", "to 0", 1), "900" + removing}, nil},
+		"scaled to zero afterwards": {[]string{scheduled, strings.Replace(down, "to 2", "to 0", 1), "50" + removing}, []string{"web n1 NodeDeleted likely"}},
+		"unnamed deletions before": {[]string{scheduled, "99-130 ReplicaSet/web-5d8f - SuccessfulDelete (combined from similar events): Deleted pod: web-5d8f-ccccc", "900" + removing},
+			[]string{"web Deployment DeletedByOwner proven", "web n1 NodeDeleted possible"}},
+		"its Job completed before":      {[]string{jobCreates, jobRuns, "60 Job/import job-controller Completed Job completed", "900" + removing}, nil},
+		"a pod that may have completed": {[]string{jobCreates, jobRuns, "900" + removing}, []string{"import n1 NodeDeleted possible"}},
+		"its name was reused before":    {[]string{"10 Pod/db-1/u1 - Scheduled Successfully assigned shop/db-1 to n1", "130 Pod/db-1/u2 - Scheduled Successfully assigned shop/db-1 to n2", "900" + removing}, nil},
 
 		"a StatefulSet's rollout":  {[]string{dbStops, dbDelete, dbCreate}, []string{"db n1 StatefulSet Rollout likely"}},
 		"a StatefulSet's scale-in": {[]string{strings.ReplaceAll(dbDelete, "db-1", "db-2")}, []string{"db StatefulSet ScaledIn proven"}},
