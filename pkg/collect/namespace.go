@@ -17,15 +17,21 @@ import (
 // rulesReviews is the list of what the user may do, with one item per namespace.
 const rulesReviews = "selfsubjectrulesreviews.authorization.k8s.io"
 
-const hpas = "horizontalpodautoscalers"
+const (
+	hpas = "horizontalpodautoscalers"
+	pdbs = "poddisruptionbudgets"
+)
 
 // policies are the resources that limit a pod's requests and limits, or react to a change of them.
 var policies = []string{"limitranges", "resourcequotas", hpas}
 
 // groupPath is the path of a policy's API group.
 func groupPath(resource string) string {
-	if resource == hpas {
+	switch resource {
+	case hpas:
 		return "/apis/autoscaling/v2/"
+	case pdbs:
+		return "/apis/policy/v1/"
 	}
 	return "/api/v1/"
 }

@@ -32,9 +32,14 @@ const vpas = "verticalpodautoscalers"
 // only get.
 func (c *collector) vpaOf(ctx context.Context, pod *metav1.ObjectMeta) {
 	name, _ := workload.VPAUpdates(pod)
-	updated := name != "" || pod.Annotations["vpaInPlaceUpdated"] != ""
-	path := "/apis/autoscaling.k8s.io/v1/namespaces/" + url.PathEscape(pod.Namespace) + "/" + vpas
-	if metav1.GetControllerOfNoCopy(pod) == nil || segments(pod.Namespace) != nil || !c.first(fmt.Sprint(path, name, updated)) {
+	if metav1.GetControllerOfNoCopy(pod) != nil {
+		c.listVPAs(ctx, pod.Namespace, name, name != "" || pod.Annotations["vpaInPlaceUpdated"] != "")
+	}
+}
+
+func (c *collector) listVPAs(ctx context.Context, namespace, name string, updated bool) {
+	path := "/apis/autoscaling.k8s.io/v1/namespaces/" + url.PathEscape(namespace) + "/" + vpas
+	if segments(namespace) != nil || !c.first(fmt.Sprint(path, name, updated)) {
 		return
 	}
 	c.work.Go(func() {
@@ -42,11 +47,11 @@ func (c *collector) vpaOf(ctx context.Context, pod *metav1.ObjectMeta) {
 		if err != nil && name != "" && segments(name) == nil {
 			var data []byte
 			if data, err = c.client.get(ctx, path+"/"+url.PathEscape(name), nil); err == nil {
-				err = c.keepAsked(vpas, types.NamespacedName{Namespace: pod.Namespace, Name: name}, data)
+				err = c.keepAsked(vpas, types.NamespacedName{Namespace: namespace, Name: name}, data)
 			}
 		}
 		if err != nil && (updated || !refuses(err)) && !hasStatus(err, http.StatusNotFound) {
-			c.gap("cluster/"+vpas+".json", err, "list "+vpas+".autoscaling.k8s.io in namespace "+pod.Namespace)
+			c.gap("cluster/"+vpas+".json", err, "list "+vpas+".autoscaling.k8s.io in namespace "+namespace)
 		}
 	})
 }

@@ -150,7 +150,23 @@ func (c *collector) removedPods(ctx context.Context, all []traced, pods map[stri
 			want.failed = true
 		}
 	}
+	c.preventions(ctx, all, pods)
 	c.nodeTraces(ctx, want)
+}
+
+// preventions reads, in the background, the objects that a fix for an eviction edits or must not conflict with.
+func (c *collector) preventions(ctx context.Context, all []traced, pods map[string]bool) {
+	for _, t := range all {
+		if !pods[t.PodName()] || c.objectsOnly {
+			continue
+		}
+		if !c.readsRemoval { // the scale-down collector lists those of all namespaces
+			c.policy(ctx, pdbs, t.pod().Namespace)
+		}
+		if t.Actor == trace.VPA {
+			c.listVPAs(ctx, t.pod().Namespace, "", false)
+		}
+	}
 }
 
 // preemptor reads the preempting pod, which an event identifies only by UID. That only adds a name, so a failure is not a gap.

@@ -33,7 +33,7 @@ var (
 var (
 	// presentCombiners complete what is known of a pod now, and podCombiners see its history too.
 	presentCombiners = []check.Combiner[*facts.Pod]{coverage.WeighCgroupV1, lifecycle.StillWaiting, coverage.EvidenceMissing, {Combine: onlyContainer}, cpu.UnmeasuredQuota}
-	podCombiners     = []check.Combiner[*facts.Pod]{cpu.RecentPast, coverage.PodUsage, coverage.NodePressure, memory.ShowUntiedKill, termination.SlowedStart, {Combine: entitle}}
+	podCombiners     = []check.Combiner[*facts.Pod]{cpu.RecentPast, coverage.PodUsage, coverage.NodePressure, memory.ShowUntiedKill, termination.SlowedStart, evictions.SizeAfterEvictions, {Combine: entitle}}
 	nodeCombiners    = []check.Combiner[*facts.Node]{nodes.Healthy, nodes.SilentAfterOOM, coverage.NodeUsage}
 )
 

@@ -237,6 +237,60 @@ func (s removalScene) namespaceUser() string {
 	return user
 }
 
+// prevention is the remedy of an answer about removals that edits an object of a kind, or nil.
+func (s removalScene) prevention(user, subject, kind string) *noderes.Remedy {
+	_, out := s.ask(user, subject, "-n", removalsNamespace)
+	for _, r := range append(mustJSON[noderes.List](s.t, out).Items, mustJSON[noderes.Report](s.t, out)) {
+		for _, f := range r.Findings {
+			for _, remedy := range f.Remedies {
+				if len(f.Removals) > 0 && len(remedy.Edits) > 0 && remedy.Edits[0].Kind == kind {
+					return &remedy
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// checkPreventions runs the printed commands and their undo. A change is offered only while it is not made.
+func (s removalScene) checkPreventions(user, drained string) {
+	t, ctx := s.t, s.t.Context()
+	shell := s.terminalOf(t, "admin", "system:masters")
+	try := func(subject, kind string, applied func() bool) {
+		remedy := s.prevention(user, subject, kind)
+		if remedy == nil || remedy.Undo == nil || !remedy.Alternative {
+			t.Fatalf("%s: the edit of a %s is %+v", subject, kind, remedy)
+		}
+		// The commands repeat the kubeconfig of the user, who may only read.
+		asAdmin := strings.NewReplacer(" --kubeconfig "+user, "")
+		shell.must(t, asAdmin.Replace(remedy.Command))
+		s.until("the effect of "+remedy.Command, applied)
+		if again := s.prevention(user, subject, kind); again != nil {
+			t.Errorf("%s: offered again: %s", subject, again.Command)
+		}
+		shell.must(t, asAdmin.Replace(remedy.Undo.Command))
+		s.until("the effect of "+remedy.Undo.Command, func() bool { return !applied() })
+	}
+	try("pod/"+drained, "PodDisruptionBudget", func() bool {
+		pdb, err := s.admin.PolicyV1().PodDisruptionBudgets(removalsNamespace).Get(ctx, "media", metav1.GetOptions{})
+		return err == nil && pdb.Status.ExpectedPods == 3 && pdb.Status.DisruptionsAllowed == 1
+	})
+
+	// No autoscaler runs here, so the scene evicts a pod as Cluster Autoscaler does.
+	pod, now := s.running("quiet", 1)[0], metav1.Now()
+	s.must(s.admin.CoreV1().Events(removalsNamespace).Create(ctx, &corev1.Event{ObjectMeta: metav1.ObjectMeta{Name: pod.Name + ".scaledown"},
+		InvolvedObject: corev1.ObjectReference{Kind: "Pod", Namespace: pod.Namespace, Name: pod.Name, UID: pod.UID}, Reason: "ScaleDown", Message: "deleting pod for node scale down",
+		Source: corev1.EventSource{Component: "cluster-autoscaler"}, FirstTimestamp: now, LastTimestamp: now, Count: 1}, metav1.CreateOptions{}))
+	s.must(nil, s.admin.CoreV1().Pods(removalsNamespace).EvictV1(ctx, &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Name: pod.Name}}))
+	s.running("quiet", 1, pod)
+	if pdb := s.prevention(user, "deploy/quiet", "PodDisruptionBudget"); pdb != nil {
+		t.Errorf("a single replica gets %s", pdb.Command)
+	}
+	try("deploy/quiet", "Deployment", func() bool {
+		return s.running("quiet", 1)[0].Annotations["cluster-autoscaler.kubernetes.io/safe-to-evict"] == "false"
+	})
+}
+
 func TestRemovals(t *testing.T) {
 	s := removalScene{t, live}
 	user := live.userWith(t, rightsOf(apiOnly(t)))
@@ -280,6 +334,8 @@ func TestRemovals(t *testing.T) {
 		out, errs, err := live.noderes(t, user, "explain", "deploy/media", "-n", removalsNamespace, "--save-bundle", *removalsRecording)
 		t.Logf("%s%s%v", out, errs, err)
 	}
+
+	s.checkPreventions(user, drained)
 
 	s.must(nil, live.admin.BatchV1().Jobs(removalsNamespace).Delete(t.Context(), "report", metav1.DeleteOptions{PropagationPolicy: new(metav1.DeletePropagationBackground)}))
 	expect(want["job/report"], user, "job/report", "-n", removalsNamespace)

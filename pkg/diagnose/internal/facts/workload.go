@@ -66,6 +66,20 @@ func (o *Workload) RolloutCausesDowntime() bool {
 	return o.Deployment != nil && o.Deployment.Spec.Strategy.Type == appsv1.RecreateDeploymentStrategyType
 }
 
+// AllowsAllUnavailable reports whether a Deployment's rolling update may delete all old pods before a new one is ready.
+func (o *Workload) AllowsAllUnavailable() bool {
+	if o.Deployment == nil || o.Deployment.Spec.Strategy.RollingUpdate == nil {
+		return false
+	}
+	replicas, _ := o.Replicas()
+	rolling, quarter := o.Deployment.Spec.Strategy.RollingUpdate, intstr.FromString("25%")
+	unavailable, _ := intstr.GetScaledValueFromIntOrPercent(intstr.ValueOrDefault(rolling.MaxUnavailable, quarter), replicas, false)
+	if surge, _ := intstr.GetScaledValueFromIntOrPercent(intstr.ValueOrDefault(rolling.MaxSurge, quarter), replicas, true); surge == 0 {
+		unavailable = max(unavailable, 1) // as the controller does, so that the rollout can proceed
+	}
+	return replicas > 0 && unavailable >= replicas
+}
+
 // ReadyPods is the number of Ready pods that a Deployment, StatefulSet or DaemonSet counts. known is false if it has no status.
 func (o *Workload) ReadyPods() (ready int32, known bool) {
 	switch {
@@ -294,8 +308,11 @@ func PodReady(pod *corev1.Pod) bool {
 }
 
 // Replicas is the desired number of pods of the pod's Deployment or StatefulSet. ok is false if that was not read.
-func (c *Pod) Replicas() (n int, ok bool) {
-	switch o := WorkloadOf(c); {
+func (c *Pod) Replicas() (n int, ok bool) { return WorkloadOf(c).Replicas() }
+
+// Replicas is the desired number of pods of a Deployment or StatefulSet. It accepts a nil workload.
+func (o *Workload) Replicas() (n int, ok bool) {
+	switch {
 	case o == nil:
 	case o.Deployment != nil:
 		return int(ptr.Deref(o.Deployment.Spec.Replicas, 1)), true

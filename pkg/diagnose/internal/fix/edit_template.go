@@ -10,9 +10,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// TemplatePatch builds the patch of a workload's pod template. Only [EditTemplate] applies one.
+// TemplatePatch builds the patch of a workload's pod template. Only this package applies one.
 type TemplatePatch struct {
 	build func(change.Object) change.Steps
 }
@@ -21,6 +22,17 @@ type TemplatePatch struct {
 func PodSpecPatch(spec any) TemplatePatch {
 	return TemplatePatch{func(o change.Object) change.Steps {
 		return change.StrategicPatch(o, change.InTemplate(o, change.Field(spec, "spec")))
+	}}
+}
+
+// AnnotationPatch sets an annotation of the template, or removes it if the value is empty.
+func AnnotationPatch(key, value string) TemplatePatch {
+	var field any
+	if value != "" {
+		field = value
+	}
+	return TemplatePatch{func(o change.Object) change.Steps {
+		return change.MergePatch(o, change.InTemplate(o, change.Field(field, "metadata", "annotations", key)))
 	}}
 }
 
@@ -67,14 +79,36 @@ func EditTemplate(pod *facts.Pod, w *facts.Workload, patch TemplatePatch, r chec
 	return r
 }
 
+// EditHealthyTemplate is [EditTemplate] for a precaution, which is worth neither an outage nor the release of a held rollout. It withholds
+// the command in the first case, and adds no edit in the second.
+func EditHealthyTemplate(pod *facts.Pod, w *facts.Workload, patch TemplatePatch, r check.Remedy) check.Remedy {
+	switch {
+	case w.Kind == workload.CronJob.Kind:
+		r.Steps, r.Effect = patch.build(w.Object), "the next Job gets the change"
+	case !w.ReplacesAllPods() || w.DaemonSet != nil: // the pods of a DaemonSet go with their nodes
+		return r
+	case w.RolloutCausesDowntime() || w.AllowsAllUnavailable():
+		r.Steps = EditTemplate(pod, w, patch, r).Steps.Manual()
+		r.Warn(report.CautionAvailability, w.Title()+" has no ready pod during a rollout, so make this change with its next planned one.")
+	default:
+		r = EditTemplate(pod, w, patch, r)
+		r.Warn(report.CautionRollout, rolloutWarning(w, nil))
+	}
+	return ToManager(facts.ManagerOf(w.Meta, pod.Object), w.Object, r)
+}
+
+// ToManager moves the edits of an object to its source, if Helm, GitOps or an operator would revert a command.
+func ToManager(m facts.Manager, o change.Object, r check.Remedy) check.Remedy {
+	if m.Known() {
+		r.Steps, r.Cautions = r.Steps.InSource(), r.Cautions.And(m.Redirect(o.String()))
+	}
+	return r
+}
+
 // AnnotateTemplate sets an annotation of future pods, or removes it if the value is empty. The caller annotates the running pods
 // itself, so no rollout has to follow.
 func AnnotateTemplate(w *facts.Workload, key, value string) change.Steps {
-	var field any
-	if value != "" {
-		field = value
-	}
-	return change.MergePatch(w.Object, change.InTemplate(w.Object, change.Field(field, "metadata", "annotations", key)))
+	return AnnotationPatch(key, value).build(w.Object)
 }
 
 // ReachesPods reports whether a template edit among the edits replaces all pods of a workload. One that was not read has the default

@@ -59,16 +59,8 @@ var policiesOf = facts.OfPod(func(c *facts.Pod) policies {
 // those that are empty. Older bundles show this only by their RBAC reviews, which were made in the same namespaces, and for a node also in
 // "default".
 func listed(c *facts.Pod, resource string, items int) bool {
-	err := c.Snap.Partial("cluster/" + resource + ".json")
-	if gap := (*snapshot.GapError)(nil); !errors.As(err, &gap) || gap.Reason != snapshot.ReasonRefused {
-		return err == nil
-	}
-	gaps, _ := c.Snap.Gaps()
-	recordedEmpty := slices.ContainsFunc(gaps, func(g snapshot.Gap) bool {
-		return g.Reason == snapshot.ReasonNotFound && g.Path == "cluster/"+resource+"/"+c.Object.Namespace
-	})
-	if items > 0 || recordedEmpty {
-		return true
+	if recorded := recordedAsListed(c, resource, items); recorded || !listedByNamespace(c, resource) {
+		return recorded
 	}
 	reviews, namespace := facts.AccessOf(c.Node), c.Object.Namespace
 	return (namespace != metav1.NamespaceDefault || len(reviews) == 1) &&
@@ -86,4 +78,20 @@ func inNamespace[T any, P interface {
 		}
 	}
 	return out
+}
+
+// recordedAsListed reports whether the snapshot itself shows that a resource was listed in the pod's namespace.
+func recordedAsListed(c *facts.Pod, resource string, items int) bool {
+	if !listedByNamespace(c, resource) {
+		return c.Snap.Partial("cluster/"+resource+".json") == nil
+	}
+	gaps, _ := c.Snap.Gaps()
+	return items > 0 || slices.ContainsFunc(gaps, func(g snapshot.Gap) bool {
+		return g.Reason == snapshot.ReasonNotFound && g.Path == "cluster/"+resource+"/"+c.Object.Namespace
+	})
+}
+
+func listedByNamespace(c *facts.Pod, resource string) bool {
+	var gap *snapshot.GapError
+	return errors.As(c.Snap.Partial("cluster/"+resource+".json"), &gap) && gap.Reason == snapshot.ReasonRefused
 }

@@ -105,27 +105,46 @@ func vpaOf(c *facts.Pod, container string) *vpa {
 	if name == "" || !known || k.Init {
 		return nil
 	}
-	v := &vpa{Object: change.Object{APIVersion: "autoscaling.k8s.io/v1", Kind: vpaKind, Namespace: c.Object.Namespace, Name: name}}
+	v := readVPA(c, name)
 	for part := range strings.SplitSeq(updates, "; ") {
 		if notes, ok := strings.CutPrefix(part, fmt.Sprintf("container %d: ", k.Index)); ok {
 			v.notes = strings.Split(notes, ", ")
 		}
 	}
-	var object struct {
-		Metadata metav1.ObjectMeta
-		Spec     *vpaSpec
-	}
-	if data, err := (stored{c.Snap}).ObjectJSON(v.Object); err != nil || json.Unmarshal(data, &object) != nil || object.Spec == nil {
-		return v
-	}
-	v.spec, v.meta = object.Spec, object.Metadata
-	for _, entry := range v.spec.ResourcePolicy.ContainerPolicies {
+	for _, entry := range ptr.Deref(v.spec, vpaSpec{}).ResourcePolicy.ContainerPolicies {
 		p := decodeVPAPolicy(entry)
 		if fallback := p.ContainerName == "*" && v.policy.ContainerName == ""; fallback || p.ContainerName == container {
 			v.policy = p
 		}
 	}
 	return v
+}
+
+func readVPA(c *facts.Pod, name string) *vpa {
+	v := &vpa{Object: change.Object{APIVersion: "autoscaling.k8s.io/v1", Kind: vpaKind, Namespace: c.Object.Namespace, Name: name}}
+	var object struct {
+		Metadata metav1.ObjectMeta
+		Spec     *vpaSpec
+	}
+	if data, err := (stored{c.Snap}).ObjectJSON(v.Object); err == nil && json.Unmarshal(data, &object) == nil && object.Spec != nil {
+		v.spec, v.meta = object.Spec, object.Metadata
+	}
+	return v
+}
+
+// StopVPAEvictions completes a remedy that sets updateMode: Initial. It adds no edit unless the pod's VerticalPodAutoscaler was read.
+func StopVPAEvictions(c *facts.Pod, r check.Remedy) check.Remedy {
+	const mode = "Initial"
+	v := readVPA(c, targeting(c, ""))
+	switch {
+	case v.spec == nil:
+		return r
+	case v.spec.UpdatePolicy.UpdateMode == mode:
+		return check.NoChange(fmt.Sprintf("%s %s now has updateMode: %s.", vpaKind, v.Name, mode))
+	}
+	r.Steps = change.MergePatch(v.Object, change.Field(mode, "spec", "updatePolicy", "updateMode"))
+	r.Warn(report.CautionSideEffect, "Running pods keep their requests, even if these become too low.")
+	return ToManager(facts.ManagerOf(&v.meta, nil), v.Object, r)
 }
 
 // controls reports whether the VPA overwrites the request and the limit of a resource.

@@ -113,7 +113,9 @@ func Read(s *snapshot.Snapshot, at time.Time, gaps *gap.Log, o Options) *Cluster
 	if err := s.Partial("cluster/events.json"); c.EventsErr == nil && err != nil && snapshot.Reason(err) != snapshot.ReasonRefused {
 		c.EventsErr = err
 	}
-	c.PDBs, c.PDBsErr = s.PodDisruptionBudgets()
+	if c.PDBs, c.PDBsErr = s.PodDisruptionBudgets(); c.PDBsErr == nil {
+		c.PDBsErr = s.Partial("cluster/poddisruptionbudgets.json")
+	}
 	c.join()
 	return c
 }

@@ -7,10 +7,10 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/support"
@@ -155,31 +155,27 @@ func allowEviction(pod *corev1.Pod, cautions report.Cautions) holdFix {
 
 // createPDB allows one pod of a kube-system workload to be unavailable. Without the workload's selector it goes by one of the pod's
 // labels, and is not planned. It has the workload's name, because two PodDisruptionBudgets on one pod would block its eviction.
-func (o *Overlay) createPDB(pod *corev1.Pod) (fix FixOption, ok bool) {
-	fix = FixOption{Action: "create a PDB", Remedy: check.Remedy{Summary: fmt.Sprintf("Create a PodDisruptionBudget for pod %s.", PodName(pod)), Risk: report.NewPDB}}
+func (o *Overlay) createPDB(pod *corev1.Pod) (option FixOption, ok bool) {
+	option = FixOption{Action: "create a PDB", Remedy: check.Remedy{Summary: fmt.Sprintf("Create a PodDisruptionBudget for pod %s.", PodName(pod)), Risk: report.NewPDB}}
 	w, _ := o.in.workloadOf(pod)
 	key, value, labelled := Telling(pod.Labels)
 	selector, name := map[string]string{key: value}, w.Name
 	switch {
-	case rollsOut(w) && onlyMatchLabels(w.Selector):
-		selector, fix.Planned = w.Selector.MatchLabels, true
+	case rollsOut(w) && fix.OnlyMatchLabels(w.Selector):
+		selector, option.Planned = w.Selector.MatchLabels, true
 	case labelled:
-		fix.Warn(report.CautionSideEffect, "The PodDisruptionBudget selects every kube-system pod labeled "+key+"="+value+".")
+		option.Warn(report.CautionSideEffect, "The PodDisruptionBudget selects every kube-system pod labeled "+key+"="+value+".")
 	default:
-		return fix, false
+		return option, false
 	}
 	if !rollsOut(w) {
 		name = budgetName(value)
 	} else if len(o.in.replicasOf(w.Object)) == 1 {
-		fix.Risk = report.Downtime
-		fix.Warn(report.CautionAvailability, w.String()+" has a single replica, which is down while it moves.")
+		option.Risk = report.Downtime
+		option.Warn(report.CautionAvailability, w.String()+" has a single replica, which is down while it moves.")
 	}
-	target := change.PodDisruptionBudget(pod.Namespace, name)
-	pdb := map[string]any{"apiVersion": target.APIVersion, "kind": target.Kind, "metadata": map[string]string{"namespace": target.Namespace, "name": name},
-		"spec": map[string]any{"maxUnavailable": 1, "selector": change.Field(selector, "matchLabels")}}
-	fix.Steps = change.Kubectl(change.Modifies, pod.Namespace, "create", "poddisruptionbudget", name, "--selector="+labels.FormatLabels(selector), "--max-unavailable=1").
-		Making(change.Modifies, change.Creation(target, pdb))
-	return fix, true
+	option.Steps = fix.CreatePDB(pod.Namespace, name, selector)
+	return option, true
 }
 
 // budgetName turns a label value into a valid name for a PodDisruptionBudget.
@@ -202,7 +198,3 @@ func budgetName(value string) string {
 }
 
 func heldByPDB(h placement.Hold) bool { return h.PDB != nil || h.Reason == placement.SeveralPDBs }
-
-func onlyMatchLabels(s *metav1.LabelSelector) bool {
-	return s != nil && len(s.MatchLabels) > 0 && len(s.MatchExpressions) == 0
-}

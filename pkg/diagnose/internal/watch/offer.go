@@ -66,6 +66,9 @@ func offer(c *facts.Pod, findings []check.Finding, lasted func(container string)
 		if group := f.Code.Group(); group != report.GroupCPU && group != report.GroupMemory && !Owns(f) {
 			continue
 		}
+		if f.OfWorkload { // a short watch cannot show that removals have stopped
+			continue
+		}
 		for j, r := range f.Remedies {
 			ref, ok := verified(c, r)
 			if !ok {

@@ -38,6 +38,14 @@ func (c *claim) poolName() string {
 	return c.pool.Name
 }
 
+// NodePool returns the pool that a record names, or nil.
+func (l *Log) NodePool(name string) *karpenter.NodePool {
+	if i := slices.IndexFunc(l.claims, func(c *claim) bool { return c.poolName() == name }); i >= 0 {
+		return l.claims[i].pool
+	}
+	return nil
+}
+
 // PoolPrefix is the name prefix of a NodePool's NodeClaims. Nothing else identifies the pool of a deleted NodeClaim.
 func PoolPrefix(pool string) string { return (pool + "-")[:min(len(pool)+1, 58)] }
 

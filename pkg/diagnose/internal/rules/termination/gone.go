@@ -8,6 +8,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/cgroup/eviction"
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
@@ -16,6 +17,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
 	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
 const byEvictionAPI = "EvictionByEvictionAPI"
@@ -41,7 +43,7 @@ func Gone(n *facts.Node, r removals.Record) check.Finding {
 		code = report.EvidenceMissing
 	}
 	f := removalFinding(code, r.Subject, r, fmt.Sprintf("The pod no longer exists: it was %s.", text))
-	f.State, f.Headline, f.Reason, f.Remedies = "gone", check.Headline(text), r.Cause, prevention(logOf(n), r)
+	f.State, f.Headline, f.Reason, f.Remedies = "gone", check.Headline(text), r.Cause, prevention(n, r, false)
 	switch by, disrupts := disruptors[r.Actor]; {
 	case code == report.EvidenceMissing:
 		f.Reason = "Stopping"
@@ -57,10 +59,24 @@ func Gone(n *facts.Node, r removals.Record) check.Finding {
 	f.Figures = append(f.Figures, missingFigure(r)...)
 	if r.Own != nil && r.Actor == trace.Kubelet {
 		f.Figures = append(f.Figures, report.FigureMessage.Row(check.Clip(r.Own.Event.Message)))
+		if sized := sizeByWorkload(n, r); sized != nil {
+			f.Remedies = sized
+		}
 	}
 	f.Figures = report.Figures(f.Figures).Top(report.MaxFigures)
 	attach(&f, []removals.Record{r}, n.At.Add(-removals.EventTTL), n.At)
 	return f
+}
+
+// sizeByWorkload refers to the workload's answer, because a request is sized and checked with a pod that exists.
+func sizeByWorkload(n *facts.Node, r removals.Record) []check.Remedy {
+	kind, _ := workload.KindOf(r.Workload.Kind)
+	replicas, _ := logOf(n).Object(r.Workload).Replicas()
+	if replicas == 0 || len(eviction.ParseMessage(r.Own.Event.Message).Consumers) == 0 {
+		return nil
+	}
+	return []check.Remedy{{Summary: preventions[trace.NodePressure][0] + " To size the requests, explain the workload.", Short: "explain the workload",
+		Steps: change.Plugin("explain", workload.Ref{Kind: kind, Name: r.Workload.Name}.Argument(), "-n", r.Workload.Namespace)}}
 }
 
 // preemptorFigure describes the pod that preempted another, with its priority if it still exists.

@@ -82,7 +82,7 @@ func podDisrupted(c *facts.Pod) []check.Finding {
 		case reason == corev1.PodReasonPreemptionByScheduler && r.Actor == trace.Scheduler:
 			f.Figures, f.Because = preemptorFigure(c.Node, r), append(f.Because, r.Because...)
 		case reason == byEvictionAPI && isEviction(r) && r.Cause != trace.Preempted:
-			remedies := prevention(logOf(c.Node), r)
+			remedies := prevention(c.Node, r, false)
 			f.Key, f.Headline, remedy, alternatives = cmp.Or(disruptors[r.Actor].key, r.Actor), check.Headline(summaryOf(r)), remedies[0], remedies[1:]
 			if f.Because = append(f.Because, r.Because...); r.Confidence != report.Proven {
 				f.CapCause(r.Confidence)

@@ -2,40 +2,35 @@ package termination
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/removals"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// An eviction terminates a pod before its replacement exists. Two replicas and a PodDisruptionBudget keep one available.
 const (
-	keepAvailable = "To stay available during evictions, run at least two replicas with a PodDisruptionBudget."
-	spread        = "To stay available, run at least two replicas on different nodes."
+	spread         = "To stay available, run at least two replicas on different nodes."
+	ignoresBudgets = "No disruption budget stops expiration."
+	raiseExpiry    = "Raise the NodePool's expireAfter to make expiration rarer, which keeps older nodes."
 )
 
-// preventions say what would have prevented the removal of a pod and what that costs, or that nothing does.
+// preventions are for the causes that nothing prevents, or whose fix needs a value that only the user knows.
 var preventions = map[report.Reason][]string{
-	trace.Expired:      {"No disruption budget stops expiration. Raise the NodePool's expireAfter to make it rarer, which keeps older nodes. " + keepAvailable},
-	trace.Interrupted:  {"Nothing stops an interruption, not even a PodDisruptionBudget. " + spread, "If the node was a spot instance, require on-demand nodes, which cost more."},
 	trace.Unhealthy:    {"No PodDisruptionBudget stops node repair. Find out why the node failed. " + spread},
-	trace.Deleted:      {"No disruption budget keeps such a node. " + keepAvailable},
 	trace.Rebalanced:   {"Set enableRebalanceDraining: false in aws-node-termination-handler. Pods then leave only at the interruption notice, with two minutes to stop."},
-	trace.Drained:      {"A PodDisruptionBudget slows a drain, and nothing else stops one. " + keepAvailable},
-	trace.Rebooted:     {"A reboot needs the drain. " + keepAvailable},
-	trace.Upgraded:     {"An upgrade needs the drain. " + keepAvailable},
 	trace.Shutdown:     {"Nothing in Kubernetes stops a shutdown; the cloud provider's log shows who requested it. " + spread},
 	trace.NodeLost:     {"No PodDisruptionBudget stops the loss of a node; the cloud provider's log shows what ended its instance. " + spread},
 	trace.NodeDeleted:  {"Drain a node before it is deleted: a deletion ignores PodDisruptionBudgets. The API server's audit log shows who deleted it."},
 	trace.Preempted:    {"Set a higher priorityClassName in the pod template, so that other pods are preempted instead. A PodDisruptionBudget does not reliably stop preemption.", "Add capacity, so that both pods fit."},
 	trace.Tainted:      {"Find out why the node had the taint. A PodDisruptionBudget does not stop this deletion.", "Tolerate the taint for longer, which delays the replacement of a pod on a failed node."},
 	trace.NodePressure: {"Set requests in the pod template that cover the pod's usage, so that other pods are evicted first. A PodDisruptionBudget does not stop the kubelet."},
-	trace.Descheduled:  {keepAvailable, "Exclude the workload in the descheduler's policy, which leaves its pods where they are."},
-	trace.Resized:      {keepAvailable, "Set the VerticalPodAutoscaler's updateMode to Initial, so that only new pods get new requests."},
 
 	trace.DeadlineExceeded:     {"Raise spec.activeDeadlineSeconds where the Job is defined, or make it finish sooner, and run it again."},
 	trace.BackoffLimitExceeded: {"Find out why the pods failed, and run the Job again. With restartPolicy: Never, failed pods and their logs are kept."},
@@ -44,20 +39,71 @@ var preventions = map[report.Reason][]string{
 }
 
 // prevention is the fix for the cause of a pod's removal. It is for the workload, because the pod is gone.
-func prevention(log *removals.Log, r removals.Record) []check.Remedy {
+func prevention(n *facts.Node, r removals.Record, recurs bool) []check.Remedy {
+	if pastDeadline(r) {
+		return []check.Remedy{{Summary: "Raise the NodePool's terminationGracePeriod, or make the pod finish sooner. At that deadline, no PodDisruptionBudget or annotation keeps a pod."}}
+	}
+	p := newPreventer(n, r)
+	note, options := p.options()
+	if len(options) == 0 {
+		return advice(logOf(n), r)
+	}
+	var out []check.Remedy
+	for _, option := range options {
+		if option.Alternative = true; option.NoChange {
+			note = check.Sentences(note, option.Summary)
+		} else {
+			out = append(out, option)
+		}
+	}
+	// A replica that moves now and then is the normal operation of a cluster, so the changes are only offered.
+	if ordinary := p.hasReplicas() && !recurs; ordinary || len(out) == 0 {
+		return slices.Insert(out, 0, check.NoChange(check.Sentences("No change is needed if the workload tolerates evictions.", note)))
+	}
+	out[0].Summary, out[0].Alternative = check.Sentences(note, out[0].Summary), false
+	return out
+}
+
+// options are the changes that prevent an eviction or limit its harm, best first. note says what does not prevent it.
+func (p preventer) options() (note string, options []check.Remedy) {
+	switch p.Cause {
+	case trace.Underutilized, trace.Empty, trace.Drifted:
+		return "", []check.Remedy{p.stayAvailable(), p.pin(karpenter.DoNotDisruptAnnotation, "true", "consolidation and drift")}
+	case trace.ScaleDown:
+		return "", []check.Remedy{p.stayAvailable(), p.pin(autoscaler.SafeToEvict, "false", "scale-down")}
+	case trace.Expired:
+		return ignoresBudgets, []check.Remedy{p.longerExpiry(), p.stayAvailable()}
+	case trace.Interrupted:
+		return "Nothing stops an interruption, not even a PodDisruptionBudget.", []check.Remedy{p.onDemand(), {Summary: spread}}
+	case trace.Resized:
+		return "", []check.Remedy{p.initialVPA(), p.stayAvailable()}
+	case trace.Descheduled:
+		return "", []check.Remedy{p.stayAvailable(), {Summary: "Exclude the workload in the descheduler's policy, which leaves its pods where they are."}}
+	case trace.Deleted:
+		note = "No disruption budget keeps such a node."
+	case trace.Rebooted:
+		note = "A reboot needs the drain."
+	case trace.Upgraded:
+		note = "An upgrade needs the drain."
+	case trace.Drained:
+		if note = "Nothing prevents a drain."; p.Actor == "" {
+			note += " The API server's audit log shows who cordoned the node."
+		}
+	default:
+		if p.Actor != trace.Karpenter || len(preventions[p.Cause]) > 0 {
+			return "", nil
+		}
+	}
+	return note, []check.Remedy{p.stayAvailable()}
+}
+
+// advice is for a removal that has no options.
+func advice(log *removals.Log, r removals.Record) []check.Remedy {
 	var out []check.Remedy
 	for i, text := range preventions[r.Cause] {
 		out = append(out, check.Remedy{Summary: text, Alternative: i > 0})
 	}
-	switch voluntary := r.Actor == trace.Karpenter && len(out) == 0; {
-	case pastDeadline(r):
-		return []check.Remedy{{Summary: "Raise the NodePool's terminationGracePeriod, or make the pod finish sooner. At that deadline, no PodDisruptionBudget or annotation keeps a pod."}}
-	case voluntary && r.Cause != trace.Unknown:
-		return []check.Remedy{{Summary: keepAvailable}, pin(r, "karpenter.sh/do-not-disrupt", "true", "consolidation and drift")}
-	case voluntary:
-		return []check.Remedy{{Summary: keepAvailable}}
-	case r.Cause == trace.ScaleDown:
-		return []check.Remedy{{Summary: keepAvailable}, pin(r, "cluster-autoscaler.kubernetes.io/safe-to-evict", "false", "scale-down")}
+	switch {
 	case r.Actor == trace.HPA:
 		return []check.Remedy{check.NoChange("No change is needed: the load fell."), check.Instead("To keep more pods, raise the HPA's minReplicas or its scale-down stabilization window.")}
 	case r.Cause == trace.Rollout:
@@ -66,8 +112,6 @@ func prevention(log *removals.Log, r removals.Record) []check.Remedy {
 		return []check.Remedy{check.NoChange("No change is needed if that was intended. The API server's audit log shows who changed the workload.")}
 	case len(out) == 0:
 		return []check.Remedy{auditLog(r)}
-	case r.Cause == trace.Drained && r.Actor == "":
-		out[0].Summary += " The API server's audit log shows who cordoned the node."
 	case (r.Cause == trace.Tainted || r.Cause == trace.NodePressure) && log.HasNode(r.Node):
 		out[0].Steps = change.ExplainNode(r.Node)
 	}
@@ -78,15 +122,6 @@ func prevention(log *removals.Log, r removals.Record) []check.Remedy {
 func pastDeadline(r removals.Record) bool {
 	mayBeRepair := r.Cause == trace.Unhealthy || r.Cause == trace.Deleted
 	return r.Own != nil && r.Own.Event.Reason == "Disrupted" && !mayBeRepair && r.Cause != trace.Interrupted
-}
-
-// pin is the annotation that keeps an autoscaler from evicting a workload's pods.
-func pin(r removals.Record, key, value, blocks string) check.Remedy {
-	where := "the pod template"
-	if r.Workload.Name != "" {
-		where += " of " + r.Workload.Kind + " " + r.Workload.Name
-	}
-	return check.Instead(fmt.Sprintf("To prevent the eviction, annotate %s with %s: %q. That blocks %s of its nodes.", where, key, value, blocks))
 }
 
 func auditLog(r removals.Record) check.Remedy {
@@ -112,7 +147,7 @@ func nodeAdvice(r removals.Record) []check.Remedy {
 	case trace.Drifted:
 		return explainPool("A disruption budget for Drifted sets when nodes are replaced, and delays their updates.")
 	case trace.Expired:
-		return explainPool("No disruption budget stops expiration. Raise the NodePool's expireAfter to make it rarer, which keeps older nodes.")
+		return explainPool(check.Sentences(ignoresBudgets, raiseExpiry))
 	case trace.ScaleDown:
 		return []check.Remedy{{Summary: "If that happens too often, raise --scale-down-unneeded-time, which keeps unneeded nodes for longer."}}
 	case trace.Interrupted:

@@ -91,7 +91,8 @@ func removedPods(c *facts.Pod, all []removals.Record, from, until time.Time, whe
 	f := removalFinding(report.WorkloadEvicted, c.Subject(""), main, fmt.Sprintf("%s %s: %s. At %s, pod %s was %s.",
 		main.Workload.Kind, main.Workload.Name, headline, check.UTC(main.At.Time), main.Subject.Name, summaryOf(main)))
 	f.Reason, f.Key, f.Headline, f.Harm = main.Cause, main.Workload.Name, check.Headline(headline), float64(len(all))
-	f.Figures, f.Remedies = rows(c.Node, all), prevention(logOf(c.Node), main)
+	recurs := keepsBeingEvicted(c, main.Workload, disruptions)
+	f.Figures, f.Remedies = rows(c.Node, all), prevention(c.Node, main, recurs)
 	if i := slices.IndexFunc(all, func(r removals.Record) bool { return r.Unread != "" }); i >= 0 {
 		f.Figures = append(f.Figures[max(0, len(f.Figures)+1-report.MaxFigures):], missingFigure(all[i])...)
 	}
@@ -103,9 +104,10 @@ func removedPods(c *facts.Pod, all []removals.Record, from, until time.Time, whe
 	if len(disruptions) == 0 {
 		f.Role = report.RoleContext
 	}
-	if !keepsBeingEvicted(c, main.Workload, disruptions) {
+	if !recurs {
 		f.Severity = report.Info
 	} else if c.Node.Object != nil && main.Actor == trace.Karpenter && c.Node.Object.Labels[karpenter.NodePoolLabel] != "" {
+		f.Remedies[0].Alternative = !f.Remedies[0].NoChange
 		f.Remedies = slices.Insert(f.Remedies, 0, check.Remedy{Summary: "Find out why the NodePool replaces its nodes, and how to slow that down.", Short: "explain the NodePool",
 			Steps: change.Plugin("explain", "nodepool", c.Node.Object.Labels[karpenter.NodePoolLabel])})
 	}

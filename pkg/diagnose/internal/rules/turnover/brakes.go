@@ -165,26 +165,15 @@ func (p churning) onlyDaily(reason karpenter.Reason, opens time.Time) (steps cha
 	return steps, p.openTime(limited.Disruption(), reason)
 }
 
-// longerExpiry proposes a week, or less if the provider limits the sum of expireAfter and terminationGracePeriod.
 func (p churning) longerExpiry() []check.Remedy {
-	spec := p.object.Spec.Template.Spec
-	if !disruption.ExpiresSoon(spec) {
+	if !disruption.ExpiresSoon(p.object.Spec.Template.Spec) {
 		return nil
 	}
-	after := week
-	if longest := scaledown.ProviderOf(p.cluster, support.Karpenter).LongestLife; longest > 0 && spec.TerminationGracePeriod != nil {
-		after = min(after, longest-spec.TerminationGracePeriod.Duration)
+	r := scaledown.LongerExpiry(p.object, scaledown.ProviderOf(p.cluster, support.Karpenter))
+	if len(r.Steps) == 0 {
+		return []check.Remedy{r}
 	}
-	if after <= disruption.ShortExpiry {
-		return []check.Remedy{{Summary: "Lower terminationGracePeriod and raise expireAfter: the provider limits their sum.", Short: "raise expireAfter"}}
-	}
-	text := scaledown.Span(after)
-	return p.checked(check.Remedy{
-		Summary: fmt.Sprintf("Raise expireAfter to %s. If some pods need short-lived nodes, give the services a NodePool of their own instead.", text), Short: "raise expireAfter",
-		Steps:    p.set(text, "template", "spec", "expireAfter"),
-		Effect:   "new nodes expire after " + text,
-		Cautions: report.Warn(report.CautionRestart, "Existing nodes drift and are replaced once more."),
-	}, 0)
+	return p.checked(r, 0)
 }
 
 func alreadySlowed() []check.Remedy {

@@ -1,0 +1,60 @@
+package fix
+
+import (
+	"slices"
+
+	policyv1 "k8s.io/api/policy/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/disruption"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
+)
+
+// CreatePDB creates a PodDisruptionBudget that allows one unavailable pod, so that it blocks no drain of a healthy workload.
+func CreatePDB(namespace, name string, selector map[string]string) change.Steps {
+	target := change.PodDisruptionBudget(namespace, name)
+	pdb := map[string]any{"apiVersion": target.APIVersion, "kind": target.Kind, "metadata": map[string]string{"namespace": namespace, "name": name},
+		"spec": map[string]any{"maxUnavailable": 1, "selector": change.Field(selector, "matchLabels")}}
+	return change.Kubectl(change.Modifies, namespace, "create", "poddisruptionbudget", name, "--selector="+labels.FormatLabels(selector), "--max-unavailable=1").
+		Making(change.Modifies, change.Creation(target, pdb))
+}
+
+// OnlyMatchLabels reports whether [CreatePDB] can express a selector.
+func OnlyMatchLabels(s *metav1.LabelSelector) bool {
+	return s != nil && len(s.MatchLabels) > 0 && len(s.MatchExpressions) == 0
+}
+
+// PDBFor returns the name of the PodDisruptionBudget that selects a workload's pod, or else the steps that create one. It returns neither
+// if a new one could block drains: a pod under two budgets cannot be evicted, and an unready replica uses up the budget.
+func PDBFor(pod *facts.Pod, w *facts.Workload) (existing string, create change.Steps) {
+	all, unread := pod.Snap.PodDisruptionBudgets()
+	all = inNamespace(all, w.Namespace)
+	pdbs, invalid := disruption.NewPDBs(all)
+	if matching := pdbs.Matching(pod.Object); len(matching) > 0 {
+		return matching[0].Name, nil
+	}
+	known := unread == nil && invalid == nil && recordedAsListed(pod, "poddisruptionbudgets", len(all))
+	ready, _ := w.ReadyPods()
+	replicas, _ := w.Replicas()
+	if byOperator := facts.WrittenBy(w.Meta) != nil; !known || byOperator || int(ready) < replicas || !OnlyMatchLabels(w.Selector) {
+		return "", nil
+	}
+	selector := labels.SelectorFromSet(w.Selector.MatchLabels)
+	conflicts := slices.ContainsFunc(all, func(other policyv1.PodDisruptionBudget) bool {
+		return other.Name == w.Name || other.Spec.Selector != nil && selector.Matches(labels.Set(other.Spec.Selector.MatchLabels))
+	})
+	pods, _ := pod.Snap.Pods()
+	own := workload.Subject{Kind: w.Kind, Namespace: w.Namespace, Name: w.Name}
+	for i := range pods {
+		if p := &pods[i]; p.Namespace == w.Namespace && selector.Matches(labels.Set(p.Labels)) {
+			conflicts = conflicts || workload.SubjectOf(&p.ObjectMeta) != own || len(pdbs.Matching(p)) > 0
+		}
+	}
+	if conflicts {
+		return "", nil
+	}
+	return "", CreatePDB(w.Namespace, w.Name, w.Selector.MatchLabels)
+}

@@ -1,0 +1,171 @@
+package diagnose
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	jsonpatch "gopkg.in/evanphx/json-patch.v4"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+)
+
+// scenePatches are merge patches for every object of a resource. If the scene lacks the resource, the text is its items.
+type scenePatches map[string]string
+
+func (patches scenePatches) applyTo(t *testing.T, s *snapshot.Snapshot) *snapshot.Snapshot {
+	t.Helper()
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	b := snapshot.NewBuilder()
+	for _, resource := range []string{"pods", "nodes", "events", "deployments", "replicasets", "nodepools.karpenter.sh", "nodeclaims.karpenter.sh", "poddisruptionbudgets", "verticalpodautoscalers"} {
+		file := "cluster/" + resource + ".json"
+		data, err := s.File(file)
+		switch patch, patched := patches[resource]; {
+		case patched && err != nil:
+			data = []byte(`{"kind":"List","items":[` + patch + `]}`)
+		case patched:
+			var list struct{ Items []json.RawMessage }
+			must(json.Unmarshal(data, &list))
+			for i, item := range list.Items {
+				if resource != "events" || strings.Contains(string(item), "Evicted pod") {
+					list.Items[i], err = jsonpatch.MergePatch(item, []byte(patch))
+					must(err)
+				}
+			}
+			data, err = json.Marshal(map[string]any{"kind": "List", "items": list.Items})
+			must(err)
+		case err != nil:
+			continue
+		}
+		must(b.Add(file, data))
+	}
+	patched, err := b.Build(s.Manifest())
+	must(err)
+	return patched
+}
+
+// preventionEdits spells each edit as "HOW KIND PATCH", and requires a cost and an undo.
+func preventionEdits(t *testing.T, f report.Finding) (out []string) {
+	t.Helper()
+	for _, r := range f.Remedies {
+		for _, e := range r.Edits {
+			how, patch := "run", string(e.Patch)
+			if !strings.HasPrefix(r.Command, "kubectl") {
+				how = "manual"
+			} else if r.Undo == nil || r.Undo.Command == "" {
+				t.Errorf("no undo of %s", r.Command)
+			}
+			if e.Type == change.TypeCreate {
+				_, patch, _ = strings.Cut(patch, `"spec":`)
+			}
+			if len(r.Cautions.Essential()) == 0 {
+				t.Errorf("no cost of %s", patch)
+			}
+			out = append(out, fmt.Sprint(how, " ", e.Kind, " ", strings.NewReplacer(`"`, "", "{", "", "}", "").Replace(patch)))
+		}
+	}
+	return out
+}
+
+func TestPreventionsAreEdits(t *testing.T) {
+	const (
+		pdbs, deployments, pools = "poddisruptionbudgets", "deployments", "nodepools.karpenter.sh"
+
+		annotate = " Deployment spec:template:metadata:annotations:"
+		pin      = annotate + "karpenter.sh/do-not-disrupt:true"
+		newPDB   = "run PodDisruptionBudget maxUnavailable:1,selector:matchLabels:app:web"
+		byVPA    = `{"reason":"EvictedByVPA","source":{"component":"vpa-updater"},"reportingComponent":null}`
+	)
+	pdb := func(name, labels string) string {
+		return `{"metadata":{"namespace":"default","name":"` + name + `"},"spec":{"maxUnavailable":1,"selector":{"matchLabels":{` + labels + `}}}}`
+	}
+	vpa := func(mode string) string {
+		return `{"apiVersion":"autoscaling.k8s.io/v1","kind":"VerticalPodAutoscaler","metadata":{"namespace":"default","name":"sizer"},
+			"spec":{"targetRef":{"kind":"Deployment","name":"web"},"updatePolicy":{"updateMode":"` + mode + `"}}}`
+	}
+	capacity := func(types string) string {
+		return `{"spec":{"template":{"spec":{"requirements":[{"key":"karpenter.sh/capacity-type","operator":"In","values":[` + types + `]}]}}}}`
+	}
+	onlyPin := []string{"run" + pin}
+	for name, c := range map[string]struct {
+		scene   string
+		patches scenePatches
+		want    []string
+	}{
+		"consolidation":         {"1264", scenePatches{pdbs: ""}, []string{newPDB, "run" + pin}},
+		"PDBs not read":         {"1264", nil, onlyPin},
+		"has a PDB":             {"1264", scenePatches{pdbs: pdb("other", `"app":"web"`)}, onlyPin},
+		"a canary has a PDB":    {"1264", scenePatches{pdbs: pdb("canary", `"app":"web","track":"canary"`)}, onlyPin},
+		"the name is taken":     {"1264", scenePatches{pdbs: pdb("web", `"app":"other"`)}, onlyPin},
+		"one replica":           {"1264", scenePatches{pdbs: "", deployments: `{"spec":{"replicas":1}}`}, onlyPin},
+		"an unready replica":    {"1264", scenePatches{pdbs: "", deployments: `{"status":{"readyReplicas":3,"availableReplicas":3}}`}, onlyPin},
+		"Recreate":              {"1264", scenePatches{deployments: `{"spec":{"strategy":{"type":"Recreate","rollingUpdate":null}}}`}, []string{"manual" + pin}},
+		"one replica, no surge": {"1264", scenePatches{deployments: `{"spec":{"replicas":1,"strategy":{"rollingUpdate":{"maxSurge":0}}}}`}, []string{"manual" + pin}},
+		"Argo CD":               {"1264", scenePatches{deployments: `{"metadata":{"annotations":{"argocd.argoproj.io/tracking-id":"shop:apps/Deployment:default/web"}}}`}, []string{"manual" + pin}},
+		"paused":                {"1264", scenePatches{deployments: `{"spec":{"paused":true}}`}, nil},
+		"annotated since":       {"1264", scenePatches{deployments: `{"spec":{"template":{"metadata":{"annotations":{"karpenter.sh/do-not-disrupt":"true"}}}}}`}, nil},
+		"scale-down": {"1264", scenePatches{"events": `{"reason":"ScaleDown","message":"deleting pod for node scale down","source":{"component":"cluster-autoscaler"},"reportingComponent":null}`},
+			[]string{"run" + annotate + "cluster-autoscaler.kubernetes.io/safe-to-evict:false"}},
+		"VPA":               {"1264", scenePatches{"events": byVPA, "verticalpodautoscalers": vpa("Recreate")}, []string{"run VerticalPodAutoscaler spec:updatePolicy:updateMode:Initial"}},
+		"VPA changed since": {"1264", scenePatches{"events": byVPA, "verticalpodautoscalers": vpa("Initial")}, nil},
+		"VPA not read":      {"1264", scenePatches{"events": byVPA}, nil},
+		"expiration":        {"1266", nil, []string{"run NodePool spec:template:spec:expireAfter:168h"}},
+		"spot":              {"1267", scenePatches{pdbs: "", pools: capacity(`"spot","on-demand"`)}, []string{"run Deployment spec:template:spec:nodeSelector:karpenter.sh/capacity-type:on-demand"}},
+		"a spot pool":       {"1267", scenePatches{pools: capacity(`"spot"`)}, nil},
+		"selects spot":      {"1267", scenePatches{pools: capacity(`"spot","on-demand"`), deployments: `{"spec":{"template":{"spec":{"nodeSelector":{"karpenter.sh/capacity-type":"spot"}}}}}`}, nil},
+		"node repair":       {"1268", scenePatches{pdbs: ""}, nil},
+		"rollout":           {"1257", scenePatches{pdbs: ""}, nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := c.patches.applyTo(t, openScene(t, c.scene))
+			ofWorkload := workloadEvictedIn(t, s)
+			old := ofWorkload.Removals[len(ofWorkload.Removals)-1].Subject
+			ofPod, err := Pod(s, old.Namespace, old.Name, Options{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, f := range []report.Finding{ofWorkload, ofPod.Findings[0]} {
+				if got := preventionEdits(t, f); !slices.Equal(got, c.want) {
+					t.Errorf("%s: %q, want %q", f.Code, got, c.want)
+				}
+				if slices.ContainsFunc(f.Remedies, func(r report.Remedy) bool { return len(r.Edits) > 0 && !r.Alternative }) {
+					t.Errorf("%s: an ordinary removal leads with an edit", f.Code)
+				}
+			}
+		})
+	}
+}
+
+func workloadEvictedIn(t *testing.T, s *snapshot.Snapshot) report.Finding {
+	t.Helper()
+	pods, _ := s.Pods()
+	for _, pod := range pods {
+		r, _ := Pod(s, pod.Namespace, pod.Name, Options{})
+		if i := slices.IndexFunc(r.Findings, func(f report.Finding) bool { return f.Code == report.WorkloadEvicted }); i >= 0 {
+			return r.Findings[i]
+		}
+	}
+	t.Fatal("no workload was evicted")
+	return report.Finding{}
+}
+
+func TestRequestIsSizedFromAnEvictedReplica(t *testing.T) {
+	s := openScene(t, "1262")
+	// It used 1800Mi, and its limit caps the headroom.
+	if got := workloadEvictedIn(t, s).Remedies[0].Changes; len(got) != 1 || got[0].Object.Kind != "Deployment" || got[0].Field != "requests.memory" || got[0].New != "2Gi" {
+		t.Errorf("%+v", got)
+	}
+	raised := scenePatches{"pods": `{"spec":{"containers":[{"name":"app","resources":{"requests":{"memory":"1900Mi"}}}]},"status":{"containerStatuses":null}}`}
+	if got := preventionEdits(t, workloadEvictedIn(t, raised.applyTo(t, s))); len(got) > 0 {
+		t.Errorf("the request already covers the usage: %q", got)
+	}
+}
