@@ -244,6 +244,13 @@ func TestWorkloadEvicted(t *testing.T) {
 		return evictedEvery(4, component, reason, message, pods...)
 	}
 	twice := []string{"web-5d8f-bbbbb", "web-5d8f-ccccc", "web-5d8f-ddddd", "web-5d8f-fffff"}
+	// As many removals as the warning needs, but only the events of their nodes show a cause.
+	withTheirNodes := evicted("kubelet", "Killing", "Stopping container app", twice...)
+	for i := range twice {
+		node := fmt.Sprint("old-", i)
+		withTheirNodes.Events[i].Source.Host = node
+		withTheirNodes.event("Node", node, "RemovingNode", "Removing Node "+node, minutes(4*(i+1))).Events[len(twice)+i].Source.Component = "node-controller"
+	}
 	scaledSince := evicted("karpenter", "Evicted", "Evicted pod: Underutilized", twice...)
 	scaledSince.files["cluster/horizontalpodautoscalers.json"] = `{"kind":"List","items":[{"metadata":{"name":"web","namespace":"shop"},
 		"spec":{"scaleTargetRef":{"apiVersion":"apps/v1","kind":"Deployment","name":"web"},"maxReplicas":9},"status":{"lastScaleTime":"2026-07-14T08:55:00Z"}}]}`
@@ -252,6 +259,7 @@ func TestWorkloadEvicted(t *testing.T) {
 		want  string
 	}{
 		{evictedEvery(1, "karpenter", "Evicted", "Evicted pod: Drifted", twice...), "Drifted info"},
+		{withTheirNodes, "NodeDeleted info"},
 		{scaledSince, "Underutilized info"},
 		{evicted("karpenter", "Evicted", "Evicted pod: Drifted", "web-5d8f-bbbbb", "web-5d8f-ccccc", "web-77c9-ddddd"), "Drifted info"},
 		{evicted("karpenter", "Evicted", "Evicted pod: Forceful Termination", "web-5d8f-bbbbb"), "Deleted info"},
@@ -263,6 +271,9 @@ func TestWorkloadEvicted(t *testing.T) {
 		got := ""
 		for _, f := range codesOf(r.Findings, report.WorkloadEvicted) {
 			got = fmt.Sprint(f.Reason, " ", f.Severity)
+			if f.Severity == report.Warning && f.Remedies[0].NoChange {
+				t.Errorf("%s: recurring evictions have no fix", got)
+			}
 		}
 		if err != nil || got != c.want {
 			t.Errorf("%s: got %q, want %q: %v", c.world.Events[0].Message, got, c.want, err)
