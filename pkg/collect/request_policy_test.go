@@ -151,11 +151,18 @@ func TestSequentialRoundTrips(t *testing.T) {
 	const roundTrip = 100 * time.Millisecond
 	deployment := selection("deploy/web")
 	deployment.Most = 10
+	scheduled, removed := workloadServer(t), workloadServer(t)
+	scheduled.podEvent("web-1-a", "Scheduled", "Successfully assigned shop/web-1-a to n1")
+	removed.podEvent("db-1", "Killing", "Stopping container app")
 	for _, c := range []struct {
 		server *server
 		want   Request
 		most   time.Duration
-	}{{newServer(t), web, 2 * roundTrip}, {workloadServer(t), Request{Select: deployment}, 3 * roundTrip}} {
+	}{
+		{newServer(t), web, 2 * roundTrip},
+		{scheduled, Request{Select: deployment}, 3 * roundTrip},
+		{removed, Request{Select: selection("sts/db")}, 3 * roundTrip},
+	} {
 		synctest.Test(t, func(t *testing.T) {
 			client := c.server.through(func(*http.Request) (*http.Response, error) {
 				time.Sleep(roundTrip)

@@ -71,6 +71,10 @@ func (c *collector) choose(ctx context.Context, sel workload.Selection) ([]selec
 		}
 	}
 	for _, ref := range sel.Workloads {
+		if segments(ref.Namespace) == nil {
+			// Listed first, so that what the events refer to is read together with the nodes. tracesIn reports a failure.
+			c.work.Go(func() { _, _ = c.listTraces(ctx, ref.Namespace, notOfNodes) })
+		}
 		if err := c.workload(ctx, ref, &all); err != nil {
 			c.fail(ref.String(), err)
 			if ref.Kind.Kind == workload.Job.Kind && (IsGone(err) || errors.As(err, new(*workload.NoPodsError))) {
