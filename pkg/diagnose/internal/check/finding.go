@@ -41,7 +41,7 @@ func Reopen(findings []report.Finding) []Finding {
 	out := make([]Finding, len(findings))
 	for i, f := range findings {
 		for _, r := range f.Remedies {
-			out[i].Remedies = append(out[i].Remedies, ReopenRemedy(r))
+			out[i].Remedies = append(out[i].Remedies, ReopenRemedy(r).WithInstead(r.Instead...)...)
 		}
 		f.Remedies = nil
 		out[i].Finding = f

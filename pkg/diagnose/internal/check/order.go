@@ -11,7 +11,6 @@ import (
 // Among findings that are equal in all of these, containers keep the order of the pod spec, and objects that of an API list.
 // Within a severity, a cause then moves ahead of what it explains.
 func Order(findings []Finding) {
-	ListAlternatives(findings)
 	slices.SortStableFunc(findings, func(a, b Finding) int {
 		return cmp.Or(
 			cmp.Compare(a.Severity.Rank(), b.Severity.Rank()),

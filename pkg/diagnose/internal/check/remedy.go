@@ -13,16 +13,14 @@ import (
 type Remedy struct {
 	Summary, Short, Effect         string
 	Alternative, NoChange, Guessed bool
-	// Instead are alternatives that [ListAlternatives] turns into remedies of their own.
-	Instead  []string
-	Cut      float64
-	Steps    change.Steps
-	Settings []report.Setting
-	Cautions report.Cautions
-	Risk     report.Risk
-	Budgets  []report.BudgetEntry
-	Week     []report.WeekChange
-	Verify   string
+	Cut                            float64
+	Steps                          change.Steps
+	Settings                       []report.Setting
+	Cautions                       report.Cautions
+	Risk                           report.Risk
+	Budgets                        []report.BudgetEntry
+	Week                           []report.WeekChange
+	Verify                         string
 	// Intent is the change that a rule requested from package fix. The check consumes it.
 	Intent any
 	Check  *report.Check
@@ -41,12 +39,19 @@ func Instead(summary string) Remedy { return Remedy{Summary: summary, Alternativ
 // NoChange is the conclusion that nothing has to be changed.
 func NoChange(summary string) Remedy { return Remedy{Summary: summary, NoChange: true} }
 
-// WithInstead attaches an alternative, for code that returns a single remedy. An empty summary adds none.
-func (r Remedy) WithInstead(summary string) Remedy {
-	if summary != "" {
-		r.Instead = append(slices.Clip(r.Instead), summary)
+// Alternatives returns [Instead] of each summary that is not empty.
+func Alternatives(summaries ...string) (out []Remedy) {
+	for _, summary := range summaries {
+		if summary != "" {
+			out = append(out, Instead(summary))
+		}
 	}
-	return r
+	return out
+}
+
+// WithInstead lists the remedy, followed by its [Alternatives].
+func (r Remedy) WithInstead(summaries ...string) []Remedy {
+	return append([]Remedy{r}, Alternatives(summaries...)...)
 }
 
 // Warn adds a caution.
@@ -55,7 +60,7 @@ func (r *Remedy) Warn(kind report.CautionKind, text string) { r.Cautions = r.Cau
 // Output is the only place that fills a [report.Remedy].
 func (r Remedy) Output() report.Remedy {
 	return report.Remedy{
-		Summary: r.Summary, Short: r.Short, Effect: r.Effect, Alternative: r.Alternative, NoChange: r.NoChange, Guessed: r.Guessed, Instead: r.Instead,
+		Summary: r.Summary, Short: r.Short, Effect: r.Effect, Alternative: r.Alternative, NoChange: r.NoChange, Guessed: r.Guessed,
 		Cut: r.Cut, Steps: r.Steps, Settings: r.Settings, Cautions: r.Cautions, Risk: r.Risk, Budgets: r.Budgets, Week: r.Week, Verify: r.Verify,
 		Check: r.Check, Changes: r.Changes, Undo: r.Undo, Values: r.Values, Release: r.Release.Name, ReleaseID: r.Release, Routed: r.Routed,
 		Command: r.Steps.String(), Patch: r.Steps.PatchText(), Edits: r.Steps.Edits(), Procedure: procedure(r), Caution: r.Cautions.String(),
@@ -65,7 +70,7 @@ func (r Remedy) Output() report.Remedy {
 // ReopenRemedy is the reverse of [Remedy.Output].
 func ReopenRemedy(r report.Remedy) Remedy {
 	return Remedy{
-		Summary: r.Summary, Short: r.Short, Effect: r.Effect, Alternative: r.Alternative, NoChange: r.NoChange, Guessed: r.Guessed, Instead: r.Instead,
+		Summary: r.Summary, Short: r.Short, Effect: r.Effect, Alternative: r.Alternative, NoChange: r.NoChange, Guessed: r.Guessed,
 		Cut: r.Cut, Steps: r.Steps, Settings: r.Settings, Cautions: r.Cautions, Risk: r.Risk, Budgets: r.Budgets, Week: r.Week, Verify: r.Verify,
 		Check: r.Check, Changes: r.Changes, Undo: r.Undo, Values: r.Values, Release: r.ReleaseID, Routed: r.Routed,
 	}

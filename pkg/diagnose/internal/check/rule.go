@@ -35,7 +35,6 @@ func Apply[S any](rules []Rule[S], subject S) []Finding {
 	for _, r := range rules {
 		out = append(out, r.Find(subject)...)
 	}
-	ListAlternatives(out)
 	return out
 }
 
@@ -51,23 +50,6 @@ func RegistryOf[S, V any](view func(S) V, lists ...*[]Rule[S]) func(find func(V)
 			*list = append(*list, Rule[S]{codes, func(s S) []Finding { return find(view(s)) }})
 			slices.SortStableFunc(*list, func(a, b Rule[S]) int { return a.Codes[0].Position() - b.Codes[0].Position() })
 		}
-	}
-}
-
-// ListAlternatives turns the alternatives that are attached to a remedy into remedies of their own.
-func ListAlternatives(findings []Finding) {
-	for i := range findings {
-		var alternatives []Remedy
-		for j, r := range findings[i].Remedies {
-			for _, summary := range r.Instead {
-				alternatives = append(alternatives, Instead(summary))
-			}
-			if len(r.Instead) > 0 {
-				findings[i].Remedies = slices.Clone(findings[i].Remedies) // findings can share them
-				findings[i].Remedies[j].Instead = nil
-			}
-		}
-		findings[i].Remedies = append(findings[i].Remedies, alternatives...)
 	}
 }
 

@@ -14,14 +14,18 @@ type Cause struct {
 	Reason                  report.Reason
 	Key, Headline, ShortFix string
 	// Confidence is the most that the evidence supports. Empty is no cap.
-	Confidence report.Confidence
-	Remedy     check.Remedy
+	Confidence   report.Confidence
+	Remedy       check.Remedy
+	Alternatives []check.Remedy
 }
+
+// Remedies are the fix and its alternatives.
+func (c Cause) Remedies() []check.Remedy { return append([]check.Remedy{c.Remedy}, c.Alternatives...) }
 
 // Describe copies the cause into a finding and replaces the finding's remedies.
 func (c Cause) Describe(f *check.Finding) {
 	f.Reason, f.Key, f.Headline, f.ShortFix = c.Reason, c.Key, c.Headline, c.ShortFix
-	f.Remedies = []check.Remedy{c.Remedy}
+	f.Remedies = c.Remedies()
 	if c.Confidence != "" {
 		f.Cap(c.Confidence)
 	}
@@ -29,7 +33,8 @@ func (c Cause) Describe(f *check.Finding) {
 
 // CauseOf is the cause that a matched signature stands for on this node.
 func CauseOf(n *facts.Node, m signatures.Match) Cause {
-	return Cause{Reason: m.Reason, Key: m.Key, Headline: m.Headline, ShortFix: m.ShortFix, Confidence: m.Confidence, Remedy: nodefix.RemedyFor(n, m)}
+	return Cause{Reason: m.Reason, Key: m.Key, Headline: m.Headline, ShortFix: m.ShortFix, Confidence: m.Confidence,
+		Remedy: nodefix.RemedyFor(n, m), Alternatives: check.Alternatives(m.Instead)}
 }
 
 // Recognize returns the cause of a message by the first table that knows it.

@@ -19,12 +19,12 @@ type Hint struct {
 	Reason          report.Reason
 	State, Headline string
 	Confidence      report.Confidence
-	Remedy          check.Remedy
+	Remedies        []check.Remedy
 }
 
 // Describe copies the hint into a finding.
 func (h Hint) Describe(f *check.Finding) {
-	f.Reason, f.State, f.Headline, f.Remedies = h.Reason, h.State, check.Headline(h.Headline), []check.Remedy{h.Remedy}
+	f.Reason, f.State, f.Headline, f.Remedies = h.Reason, h.State, check.Headline(h.Headline), h.Remedies
 	f.Cap(h.Confidence)
 }
 
@@ -32,11 +32,11 @@ func (h Hint) Describe(f *check.Finding) {
 func HintOfNode(n *facts.Node) (Hint, bool) {
 	if inuse.NearlyFull(n) {
 		return Hint{"NodeMemoryNearlyFull", "nearly full", "less than 3% of the node's memory is available", report.Likely,
-			check.Remedy{Summary: "Find the pods that use the most memory.", Steps: nodefix.TopMemory(n)}}, true
+			[]check.Remedy{{Summary: "Find the pods that use the most memory.", Steps: nodefix.TopMemory(n)}}}, true
 	}
 	_, _, high := n.HighLoad()
 	return Hint{"HighLoad", "high load", "the load average is high: many threads wait for a CPU or for disk I/O", report.Likely,
-		check.Remedy{Summary: "List those threads on the node. State R waits for a CPU, and state D for I/O.", Steps: nodefix.Shell(n, change.Reads, "top -b -n 1 -H -i")}}, high
+		[]check.Remedy{{Summary: "List those threads on the node. State R waits for a CPU, and state D for I/O.", Steps: nodefix.Shell(n, change.Reads, "top -b -n 1 -H -i")}}}, high
 }
 
 // HintOf returns the most severe hint about a pod's containers, or about the named one.
@@ -77,7 +77,7 @@ func noMemoryLimit(c *facts.Pod, k facts.Container) (Hint, bool) {
 	_, podLimited := c.MemoryLimit()
 	unlimited := !podLimited && k.Resources.Limits.Memory().IsZero()
 	return Hint{"NoMemoryLimit", "unbounded", fmt.Sprintf("uses %s of memory, requests %s, and has no limit", check.Bytes(held), check.QuantityOrNone(k.Resources.Requests, corev1.ResourceMemory)), report.Likely,
-		check.Remedy{Summary: fmt.Sprintf("Set requests.memory of container %s close to its usage, and set a limit. The scheduler undercounts it, and it can fill the node.", k.Name)},
+		[]check.Remedy{{Summary: fmt.Sprintf("Set requests.memory of container %s close to its usage, and set a limit. The scheduler undercounts it, and it can fill the node.", k.Name)}},
 	}, unlimited && held >= minUsage && held/2 >= uint64(max(k.Resources.Requests.Memory().Value(), 0))
 }
 
@@ -110,8 +110,8 @@ func aboveCPURequest(c *facts.Pod, k facts.Container) (Hint, bool) {
 }
 
 // readInside reads a cgroup controller's statistics with kubectl exec, which needs no node access. The second path is for cgroup v1.
-func readInside(c *facts.Pod, k facts.Container, controller, summary string) check.Remedy {
+func readInside(c *facts.Pod, k facts.Container, controller, summary string) []check.Remedy {
 	const root = "/sys/fs/cgroup/"
 	stat := controller + ".stat"
-	return check.Remedy{Summary: summary, Steps: change.Inspect(c.Object.Namespace, "exec", c.Object.Name, "-c", k.Name, "--", "grep", "-hs", ".", root+stat, root+controller+"/"+stat)}
+	return []check.Remedy{{Summary: summary, Steps: change.Inspect(c.Object.Namespace, "exec", c.Object.Name, "-c", k.Name, "--", "grep", "-hs", ".", root+stat, root+controller+"/"+stat)}}
 }

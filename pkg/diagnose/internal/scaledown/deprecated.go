@@ -17,14 +17,18 @@ import (
 //
 // Deprecated: Use the remedies of a report, which are checked.
 func (c *Cluster) InTemplate(pod *corev1.Pod, spec any, r report.Remedy) report.Remedy {
-	return c.PatchTemplate(pod, spec, check.ReopenRemedy(r)).Output()
+	out := c.PatchTemplate(pod, spec, check.ReopenRemedy(r)).Output()
+	out.Instead = r.Instead
+	return out
 }
 
 // Annotate adds the edits of pod annotations to a remedy.
 //
 // Deprecated: Use the remedies of a report, which are checked.
 func (c *Cluster) Annotate(all []PodAnnotation, r report.Remedy) report.Remedy {
-	return c.AnnotatePods(all, check.ReopenRemedy(r)).Output()
+	out := c.AnnotatePods(all, check.ReopenRemedy(r)).Output()
+	out.Instead = r.Instead
+	return out
 }
 
 // FitFixes are the changes with which a pod would fit on another node.

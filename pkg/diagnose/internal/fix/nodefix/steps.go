@@ -53,7 +53,7 @@ func RemedyFor(n *facts.Node, m signatures.Match) check.Remedy {
 	}
 	r.Summary = expandPlaceholders(n, m.Fix)
 	r.Warn(m.Caution.Kind, m.Caution.Text)
-	return r.WithInstead(m.Instead)
+	return r
 }
 
 // TopMemory lists the node's pods by their memory.

@@ -234,13 +234,13 @@ func (n *nodeView) loop(g refusedGroup, subject report.Subject) (check.Finding, 
 	f.Reason, f.Key = rejectionIdentity(last.Status)
 	f.Headline = fmt.Sprintf("%s of %s %s rejected%s", check.Plural(count, "pod"), g.owner.Kind, g.owner.Name, within(g.first, g.last))
 	f.Figures = []report.Figure{report.FigureCause.Row(check.Cut(reasonCounts(reasons), 70))}
-	f.Remedies = []check.Remedy{n.stopLoop(g), {
+	cleanup := check.Remedy{
 		Summary: "Then delete the failed pods.",
 		Steps:   deleteFailedPods(g.namespace, last.Spec.NodeName),
 		Effect:  "Failed pods hold no CPUs, but they accumulate in the API server.", Cautions: report.Warn(report.CautionDataLoss, "This deletes every failed pod of the namespace on that node."),
-	}}
+	}
+	f.Remedies = append(n.stopLoop(g), cleanup)
 	if stop := f.Remedies[0]; len(stop.Steps) == 0 { // the node is cordoned already, and has to stay so
-		cleanup := f.Remedies[1]
 		cleanup.Summary = check.Sentences(stop.Summary, "Delete the failed pods.")
 		f.Remedies, f.Explains = []check.Remedy{cleanup}, append(f.Explains, report.NodeCordoned)
 	}
@@ -251,20 +251,19 @@ func (n *nodeView) loop(g refusedGroup, subject report.Subject) (check.Finding, 
 }
 
 // stopLoop ends the loop: at the node where it is to blame, else at the workload.
-func (n *nodeView) stopLoop(g refusedGroup) check.Remedy {
+func (n *nodeView) stopLoop(g refusedGroup) []check.Remedy {
 	last := g.pods[len(g.pods)-1]
 	if d, ok := deviceRefused(last); ok && (d.asked > 0 || d.cause != devicesAbsent) && (d.cause != devicesTaken || n.deviceState(d).unhealthy > 0) {
 		if n.cordoned(last.Spec.NodeName) {
-			return check.Remedy{Summary: "Keep the node cordoned until its devices work again."}
+			return []check.Remedy{{Summary: "Keep the node cordoned until its devices work again."}}
 		}
-		return check.Remedy{Summary: "Cordon the node until its devices work again.", Steps: change.Cordon(last.Spec.NodeName)}
+		return []check.Remedy{{Summary: "Cordon the node until its devices work again.", Steps: change.Cordon(last.Spec.NodeName)}}
 	}
 	stop := check.Remedy{Summary: "Scale the workload down until the cause is fixed.", Effect: "Run explain on one of the rejected pods to see the cause."}
 	ref, known := workload.Of(&last.ObjectMeta)
 	if !known || g.namespace == metav1.NamespaceSystem || !slices.Contains([]string{workload.Deployment.Kind, workload.ReplicaSet.Kind, workload.StatefulSet.Kind}, ref.Kind.Kind) {
 		return check.Remedy{Summary: "Run explain on a rejected pod to see which resource is short, then free capacity on the node.",
-			Instead: []string{"Lower the pods' requests."},
-			Steps:   change.ExplainPod(last.Namespace, last.Name)}
+			Steps: change.ExplainPod(last.Namespace, last.Name)}.WithInstead("Lower the pods' requests.")
 	}
 	stop.Steps = change.Scale(objectOf(ref), 0)
 	stop.Warn(report.CautionAvailability, "Scaling down also stops the running replicas.")

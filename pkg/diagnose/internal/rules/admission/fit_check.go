@@ -202,7 +202,7 @@ func (n *nodeView) fitRefusal(misfits []misfit, pod *corev1.Pod, subject report.
 		if i := slices.IndexFunc(misfits, misfit.isPredicate); i >= 0 {
 			less, instead = fmt.Sprintf("Use another node. A smaller request does not help here: %s.", fitHeadline(misfits[i].reason, n.Name)), ""
 		}
-		f.Remedies = []check.Remedy{check.Remedy{Summary: less}.WithInstead(instead)}
+		f.Remedies = check.Remedy{Summary: less}.WithInstead(instead)
 	}
 	f.Reason, f.Key = rejectionIdentity(corev1.PodStatus{Reason: m.reason})
 	f.Key, f.ShortFix = cmp.Or(m.key, f.Key), predicateFixes[m.reason]
@@ -268,11 +268,11 @@ func (n *nodeView) predicateRemedies(m misfit, pod *corev1.Pod) []check.Remedy {
 		if pod.Spec.OS != nil {
 			system = string(pod.Spec.OS.Name)
 		}
-		return []check.Remedy{{Summary: fmt.Sprintf("Select %s nodes in the pod template (nodeSelector kubernetes.io/os).", system), Instead: []string{"If the pod is built for this node, correct spec.os."}, Steps: change.Inspect("", "get", "nodes", "-L", corev1.LabelOSStable)}}
+		return []check.Remedy{{Summary: fmt.Sprintf("Select %s nodes in the pod template (nodeSelector kubernetes.io/os).", system), Steps: change.Inspect("", "get", "nodes", "-L", corev1.LabelOSStable)}, check.Instead("If the pod is built for this node, correct spec.os.")}
 	case "TaintToleration":
 		bypass := " Either spec.nodeName bypassed the scheduler, or the taint was added after scheduling."
 		taint := cmp.Or(m.key, "the taint")
-		return []check.Remedy{{Summary: fmt.Sprintf("Add a toleration for %s to the pod template.%s", taint, bypass), Instead: []string{"Remove the taint from the node."}}}
+		return []check.Remedy{{Summary: fmt.Sprintf("Add a toleration for %s to the pod template.%s", taint, bypass)}, check.Instead("Remove the taint from the node.")}
 	}
 	if m.reason == "NodeAffinity" {
 		var lacks []string
@@ -283,7 +283,7 @@ func (n *nodeView) predicateRemedies(m misfit, pod *corev1.Pod) []check.Remedy {
 		}
 		if len(lacks) == 1 && slices.Contains(ownLabels, lacks[0]) {
 			key, value := lacks[0], pod.Spec.NodeSelector[lacks[0]]
-			return append(out, check.Remedy{Summary: fmt.Sprintf("Use a node with %s=%s. The label describes the node and should not be changed.", key, value), Instead: []string{"Remove that selector from the pod."}})
+			return append(out, check.Remedy{Summary: fmt.Sprintf("Use a node with %s=%s. The label describes the node and should not be changed.", key, value)}, check.Instead("Remove that selector from the pod."))
 		}
 		if len(lacks) == 1 {
 			summary, instead := "Restore the label if the node should have it.", ""
@@ -292,10 +292,10 @@ func (n *nodeView) predicateRemedies(m misfit, pod *corev1.Pod) []check.Remedy {
 				instead = fmt.Sprintf("Change the selector in the source of %s %s, which assigns its pods to the node directly.", o.Kind, check.Cut(o.Name, 80))
 			}
 			out = append(out, check.Remedy{Summary: summary,
-				Steps: change.Label(change.Node(n.Name), map[string]string{lacks[0]: pod.Spec.NodeSelector[lacks[0]]})}.WithInstead(instead))
+				Steps: change.Label(change.Node(n.Name), map[string]string{lacks[0]: pod.Spec.NodeSelector[lacks[0]]})}.WithInstead(instead)...)
 		}
 	}
-	return append(out, check.Remedy{Summary: "Change the pod's selector, affinity, ports or tolerations to match the node.", Instead: []string{"Change the node's labels or taints."}})
+	return append(out, check.Remedy{Summary: "Change the pod's selector, affinity, ports or tolerations to match the node."}, check.Instead("Change the node's labels or taints."))
 }
 
 // requestedBut is what the node's active pods but for one request of a resource.

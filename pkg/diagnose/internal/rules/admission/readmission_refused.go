@@ -170,8 +170,7 @@ func readmissionRefused(c *podView) []check.Finding {
 	if c.smtCheckedFirst() {
 		f.Remedies = append(f.Remedies, check.Remedy{
 			Summary: "Drain the node before restarting the kubelet. Kubelet 1.37 fixes this.",
-			Instead: []string{"To restart the kubelet without a drain, keep enough whole cores free for the largest exclusive container."},
-		})
+		}, check.Instead("To restart the kubelet without a drain, keep enough whole cores free for the largest exclusive container."))
 	} else {
 		f.Remedies = append(f.Remedies, check.Remedy{Summary: "Drain the node before restarting the kubelet with different policies, options, reservations, labels or version."})
 	}

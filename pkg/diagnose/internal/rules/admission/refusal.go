@@ -274,11 +274,11 @@ func (n *nodeView) neverAnswered(a *admissionReplay, subject report.Subject) che
 		{Source: a.source, Field: "spec.containers[].resources.requests", Value: requestsText(a.pod.Pod), Means: "input to the replay"},
 		n.ConfigEvidence("cpuManagerPolicyOptions", optionsText(a.from.Config.Kubelet.CPUManagerPolicyOptions), means),
 	}
-	f.Remedies = []check.Remedy{{Summary: "Keep the pod off this node.", Instead: []string{"Change the pod's CPU or memory request."}}}
+	f.Remedies = []check.Remedy{{Summary: "Keep the pod off this node."}, check.Instead("Change the pod's CPU or memory request.")}
 	if size, lacks := a.lacksPageSize(); lacks && crash != nil {
 		f.Because[1] = n.ConfigEvidence("memoryManagerPolicy", "Static", means)
 		f.Figures = []report.Figure{report.FigureCause.Row(fmt.Sprintf("The pod requests %s, which the Static memory manager does not have on every NUMA node.", size))}
-		f.Remedies[0].Instead = []string{"Request a huge page size that the node has."}
+		f.Remedies = f.Remedies[0].WithInstead("Request a huge page size that the node has.")
 	}
 	if a.answeredBy("1.38") {
 		f.Remedies = append(f.Remedies, check.Instead("Upgrade the kubelet to 1.38, which fixes this bug."))

@@ -119,7 +119,7 @@ func (n *nodeView) heldForInit(f *check.Finding, lacking int) {
 		why += fmt.Sprintf(", and more by init containers of %s", check.Plural(len(texts)-1, "other pod"))
 	}
 	f.Figures = []report.Figure{report.FigureCause.Row(why)} // the rule and who has the other CPUs matter no more
-	f.Remedies = append([]check.Remedy{fix.ReuseInitCPUs(holds[0])}, f.Remedies...)
+	f.Remedies = append(fix.ReuseInitCPUs(holds[0]), f.Remedies...)
 }
 
 // cpuWish is what the NUMA nodes have of CPUs.
@@ -152,7 +152,7 @@ func (n *nodeView) podPoolEmpty(a *admissionReplay, subject report.Subject) chec
 		f.Figures = []report.Figure{{Name: "pod", Text: fmt.Sprintf("%s in total, allocated to %s", check.Plural(a.requests.CPUs, "CPU"), check.Join(terms))}}
 		f.Arithmetic = fmt.Sprintf("pod-level cpu %d − (%s) = %d", a.requests.CPUs, strings.Join(terms, " + "), a.requests.CPUs-sum)
 	}
-	f.Remedies = []check.Remedy{{Summary: "Raise the pod-level requests and limits above the sum of the exclusive containers.", Instead: []string{"Give every container exclusive CPUs."}}}
+	f.Remedies = []check.Remedy{{Summary: "Raise the pod-level requests and limits above the sum of the exclusive containers."}, check.Instead("Give every container exclusive CPUs.")}
 	return f
 }
 

@@ -259,7 +259,7 @@ func (c *podView) deviceRemedies(d deviceRefusal, s deviceState) []check.Remedy 
 			Steps:   nodefix.RestartKubelet(c.Pod.Node), Effect: "Running pods keep running, and the kubelet readmits them.",
 		}}
 	case d.cause == devicesTaken:
-		return []check.Remedy{c.elsewhere(makeRoom)}
+		return c.elsewhere(makeRoom)
 	}
 	look := check.Remedy{Summary: "Read the device plugin's log, fix or restart the plugin, then recreate the pod."}
 	if devicePluginErrors.Is(d.pluginError, "SchedulerMismatch") {

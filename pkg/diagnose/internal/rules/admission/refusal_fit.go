@@ -45,10 +45,10 @@ func (c *podView) fitRefused() []check.Finding {
 			f := c.host.fitRefusal(append([]misfit{first}, rest...), pod, c.Subject(""), source)
 			search := elsewhere(c.Pod)
 			if r, ok := c.neverFits(&f, first); ok {
-				f.Remedies, search = []check.Remedy{r}, onLargerNode(c.Pod)
+				f.Remedies, search = r, onLargerNode(c.Pod)
 			}
 			if !c.unrelatedToCapacity(first) {
-				f.Remedies = rankByLoss(append(f.Remedies, search))
+				f.Remedies = rankByLoss(append(f.Remedies, search...))
 			}
 			return []check.Finding{f}
 		}
@@ -80,9 +80,9 @@ func (c *podView) fitRefused() []check.Finding {
 		}
 	}
 
-	f.Remedies = []check.Remedy{c.elsewhere(makeRoom)}
+	f.Remedies = c.elsewhere(makeRoom)
 	if short, ok := ReadShortage(s.Message); ok && short.Capacity > 0 && short.Requested > short.Capacity {
-		f.Reason, f.ShortFix, f.Remedies = facts.ExceedsAllocatable, neverFitsShort, []check.Remedy{onLargerNode(c.Pod)}
+		f.Reason, f.ShortFix, f.Remedies = facts.ExceedsAllocatable, neverFitsShort, onLargerNode(c.Pod)
 	}
 	if s.Reason == "OutOfpods" {
 		f.Remedies = append(f.Remedies, check.Instead("Raise maxPods on this node."))
@@ -136,13 +136,13 @@ func (c *podView) unrelatedToCapacity(m misfit) bool {
 
 // neverFits explains a pod that requests more than its node has left after its daemons. If only one container has a
 // request, the remedy lowers that to what is free.
-func (c *podView) neverFits(f *check.Finding, m misfit) (check.Remedy, bool) {
+func (c *podView) neverFits(f *check.Finding, m misfit) ([]check.Remedy, bool) {
 	if !isCPUOrMemory(m.resource) {
-		return check.Remedy{}, false
+		return nil, false
 	}
 	most := facts.KubeletFit(c.Node.Object, c.managers.Others(c.Object), c.managers.CountedRequests).Emptied().Free(m.resource)
 	if m.requested <= most || most <= 0 {
-		return check.Remedy{}, false
+		return nil, false
 	}
 	requested := sizeText(m.resource, resource.MustParse(m.amount(m.requested)))
 	f.Headline = fmt.Sprintf("requests %s, but allocatable on %s is only %s", requested, c.Node.Name, m.amount(m.allocatable))
@@ -166,13 +166,13 @@ func (c *podView) neverFits(f *check.Finding, m misfit) (check.Remedy, bool) {
 	}
 	summary := fmt.Sprintf("Request at most %s, which this node has free.", sizeText(m.resource, q))
 	if len(asking) != 1 {
-		return check.Instead(summary), true
+		return []check.Remedy{check.Instead(summary)}, true
 	}
 	requests, limits := corev1.ResourceList{m.resource: q}, corev1.ResourceList{}
 	if _, limited := asking[0].Resources.Limits[m.resource]; limited {
 		limits = requests
 	}
-	return withCut(fix.Recreate(c.Pod, asking[0].Name, summary, requests, limits), c.Object, asking[0].Name, m.resource, q), true
+	return []check.Remedy{withCut(fix.Recreate(c.Pod, asking[0].Name, summary, requests, limits), c.Object, asking[0].Name, m.resource, q)}, true
 }
 
 // fits reports whether the pod would pass the kubelet's fit check now.

@@ -48,11 +48,11 @@ func (a *admissionReplay) markNeverFits(f *check.Finding) bool {
 }
 
 // onLargerNode replaces [elsewhere] for a pod that no freed capacity lets onto its node.
-func onLargerNode(c *facts.Pod) check.Remedy {
-	r := elsewhere(c)
+func onLargerNode(c *facts.Pod) []check.Remedy {
+	r := elsewhere(c)[0]
 	if !r.Steps.Runnable() {
-		return check.Remedy{Summary: "Lower the pod's requests. A DaemonSet pod cannot move to another node, and freeing capacity does not help.", Instead: []string{"Exclude this machine type from the DaemonSet."}}
+		return check.Remedy{Summary: "Lower the pod's requests. A DaemonSet pod cannot move to another node, and freeing capacity does not help."}.WithInstead("Exclude this machine type from the DaemonSet.")
 	}
 	r.Summary = fmt.Sprintf("Run the pod on a larger machine type: freeing capacity on node %s does not help. This finds a node that admits it (runs a debug pod on each node):", c.Node.Name)
-	return r
+	return []check.Remedy{r}
 }

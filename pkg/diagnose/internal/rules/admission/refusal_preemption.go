@@ -49,6 +49,6 @@ func (c *podView) preemptionFailed() []check.Finding {
 	f.Headline = fmt.Sprintf("%s lacked %s, and no pod could be preempted", c.nodeText(), lacks[0])
 	f.Reason, f.ShortFix = facts.PreemptionFailed, "move pods off the node"
 	f.Figures = figures
-	f.Remedies = []check.Remedy{{Summary: "Move pods off the node. The kubelet preempts only lower-priority pods, and only if that frees enough.", Instead: []string{"Increase the node's allocatable resources."}}, elsewhere(c.Pod)}
+	f.Remedies = append([]check.Remedy{{Summary: "Move pods off the node. The kubelet preempts only lower-priority pods, and only if that frees enough."}, check.Instead("Increase the node's allocatable resources.")}, elsewhere(c.Pod)...)
 	return []check.Finding{f}
 }

@@ -192,10 +192,10 @@ func admittedWithSetting() *report.Check {
 
 // elsewhere asks all nodes, for where nothing that was tried lets the pod in here. A pod that
 // belongs on this one needs room here.
-func elsewhere(c *facts.Pod) check.Remedy {
+func elsewhere(c *facts.Pod) []check.Remedy {
 	pod := c.Object
 	if owner := metav1.GetControllerOfNoCopy(pod); owner != nil && owner.Kind == "DaemonSet" {
-		return check.Remedy{Summary: "Free capacity on this node. A DaemonSet pod cannot move to another node.", Instead: []string{"Lower the pod's requests."}}
+		return check.Remedy{Summary: "Free capacity on this node. A DaemonSet pod cannot move to another node."}.WithInstead("Lower the pod's requests.")
 	}
 	selector := AllNodesSelector
 	if o := c.Node.Object; o != nil && o.Labels[corev1.LabelOSStable] == "" && o.Labels["beta."+corev1.LabelOSStable] != "" { // before 1.14
@@ -205,16 +205,17 @@ func elsewhere(c *facts.Pod) check.Remedy {
 	if platform.IsControlPlane(c.Node.Object) {
 		r.Summary += " If this is the only node, add a node or lower its pods' requests."
 	}
-	return r
+	return []check.Remedy{r}
 }
 
 const makeRoom = "free capacity or lower the requests"
 
 // elsewhere says first that a refused pod is over, for no room that is found brings it back. then is what to do if a new one fares no better.
-func (c *podView) elsewhere(then string) check.Remedy {
-	r := elsewhere(c.Pod)
+func (c *podView) elsewhere(then string) []check.Remedy {
+	search := elsewhere(c.Pod)
+	r := search[0]
 	if !r.Steps.Runnable() {
-		return r
+		return search
 	}
 	retry := "Recreate the pod"
 	if _, owned := workload.Of(&c.Object.ObjectMeta); owned {
@@ -279,7 +280,7 @@ func (a *admissionReplay) helped(n *nodeView, findings []check.Finding) []check.
 			continue
 		}
 		if sameOnOtherNodes := f.Reason == notWholeCores && anyUsable(f.Remedies); !sameOnOtherNodes {
-			f.Remedies = append(f.Remedies, search)
+			f.Remedies = append(f.Remedies, search...)
 		}
 		f.Remedies = rankByLoss(f.Remedies)
 	}

@@ -84,7 +84,7 @@ func (c *podView) rejectionFromStatus(now string) []check.Finding {
 			}
 		}
 	}
-	f.Remedies = []check.Remedy{c.elsewhere(then)}
+	f.Remedies = c.elsewhere(then)
 	f.Remedies[0].Effect = strings.TrimSpace(now)
 	offered := uncheckedRemedies(c.candidates())
 	f.Remedies = slices.Concat(offered, f.Remedies)

@@ -156,11 +156,10 @@ func shortageRule(s Shortage) resizeRule {
 	case s.Resource == string(corev1.ResourcePods):
 	case r.never:
 		r.reason, r.shortFix = "ExceedsAllocatable", "lower the request"
-		r.remedies = []check.Remedy{{Summary: "Request no more than the node's allocatable.", Instead: []string{"Recreate the pod on a larger node."}}}
+		r.remedies = []check.Remedy{{Summary: "Request no more than the node's allocatable."}, check.Instead("Recreate the pod on a larger node.")}
 	default:
 		r.remedies = []check.Remedy{{Summary: "Move other pods off the node. The kubelet retries when capacity is freed, and every 3 minutes.",
-			Instead: []string{"Request less in the resize."},
-			Effect:  "Without free capacity the resize stays pending. A recreated pod can be scheduled on another node."}}
+			Effect: "Without free capacity the resize stays pending. A recreated pod can be scheduled on another node."}, check.Instead("Request less in the resize.")}
 	}
 	return r
 }

@@ -133,7 +133,7 @@ func (c *podView) resizeInProgress(cond corev1.PodCondition) check.Finding {
 	if cond.Type == "resize" && len(f.Remedies) == 0 && len(lag) == 0 {
 		f.Headline = "the resize was accepted, but the kubelet does not complete it"
 		f.Summary += " Before 1.33, a resize can stay in progress forever if only requests change or a limit is missing, because the runtime does not report requests."
-		f.Remedies = []check.Remedy{{Summary: "Recreate the pod with the new resources. Before 1.33, a resize can get stuck if only requests change or a limit is missing.", Instead: []string{"To resize in place, upgrade the kubelet."}}}
+		f.Remedies = []check.Remedy{{Summary: "Recreate the pod with the new resources. Before 1.33, a resize can get stuck if only requests change or a limit is missing."}, check.Instead("To resize in place, upgrade the kubelet.")}
 	}
 	if len(f.Remedies) == 0 {
 		f.Remedies = []check.Remedy{{Summary: "Wait and check again. The kubelet resizes memory before CPU, the pod's cgroup first when growing and the containers first when shrinking."}}
@@ -163,11 +163,10 @@ func errorRemedies(reason report.Reason) []check.Remedy {
 	if reason == limitBelowUsage {
 		return []check.Remedy{{
 			Summary: "Set a limit above the container's memory usage.",
-			Instead: []string{"To get the lower limit, recreate the pod."},
 			Effect:  "The kubelet does not set a limit below memory.current, which includes page cache. Cache alone can block the resize.",
-		}}
+		}, check.Instead("To get the lower limit, recreate the pod.")}
 	}
-	return []check.Remedy{{Summary: "Look for the failed write in the kubelet and runtime logs.", Instead: []string{"Recreate the pod with the new resources."}}}
+	return []check.Remedy{{Summary: "Look for the failed write in the kubelet and runtime logs."}, check.Instead("Recreate the pod with the new resources.")}
 }
 
 // lagFile is a cgroup file that has not the value of the granted resources.

@@ -44,6 +44,6 @@ func cgroupV1AfterUpgrade(n *nodeView) []check.Finding {
 		n.FileEvidence("sys/fs/cgroup", "", "cgroup v1", "no cgroup.controllers at the root of the hierarchy"))
 	f.Reason, f.Key, f.ShortFix = "CgroupV1", "failCgroupV1", "switch to cgroup v2"
 	f.Headline = "kubelet " + n.SupposedVersion + " does not start on cgroup v1 by default"
-	f.Remedies = []check.Remedy{{Summary: "Before the upgrade, switch the node to cgroup v2.", Instead: []string{"To stay on cgroup v1, set failCgroupV1: false in the kubelet configuration."}}}
+	f.Remedies = []check.Remedy{{Summary: "Before the upgrade, switch the node to cgroup v2."}, check.Instead("To stay on cgroup v1, set failCgroupV1: false in the kubelet configuration.")}
 	return []check.Finding{f}
 }

@@ -30,7 +30,7 @@ func cpuFilesDifferFromSpec(c *Pod) []check.Finding {
 	out := diagnosis.FilesDiffer(c.Pod, report.CPUFilesDifferFromSpec, "cpu.max", "cpu.weight")
 	for i := range out {
 		if f := &out[i]; strings.Contains(f.Because[0].Source, "/cpu.max") && c.leastForNone(f.Subject.Container) {
-			f.Headline, f.Remedies = leastForNoneHeadline, []check.Remedy{otherRuntime}
+			f.Headline, f.Remedies = leastForNoneHeadline, otherRuntime()
 		}
 	}
 	return slices.Concat(out, c.limitsNotEnforced(), c.usesBeyondLimit())
@@ -39,10 +39,11 @@ func cpuFilesDifferFromSpec(c *Pod) []check.Finding {
 const leastForNoneHeadline = "the runtime limits it to 10m, although it should have no CFS quota"
 
 // otherRuntime fixes that. A new pod or another limit would not.
-var otherRuntime = check.Remedy{
-	Summary: "Upgrade crun and CRI-O on the node. This runtime would set the same quota on a new pod.",
-	Instead: []string{"Run the pod with runc."},
-	Effect:  "Up to kubelet 1.36, the feature gate DisableCPUQuotaWithExclusiveCPUs=false makes the kubelet set the limit as the quota.",
+func otherRuntime() []check.Remedy {
+	return check.Remedy{
+		Summary: "Upgrade crun and CRI-O on the node. This runtime would set the same quota on a new pod.",
+		Effect:  "Up to kubelet 1.36, the feature gate DisableCPUQuotaWithExclusiveCPUs=false makes the kubelet set the limit as the quota.",
+	}.WithInstead("Run the pod with runc.")
 }
 
 // leastForNone reports whether a container of CRI-O that is to have no quota has the least there is. The kubelet asks for none
@@ -112,7 +113,7 @@ func (c *Pod) limitsNotEnforced() []check.Finding {
 			f.Remedies = []check.Remedy{{Summary: "Find what else writes cpu.cfs_quota_us: systemd, a node agent or a manual change."}}
 			if m.Max.Period != cgroup.DefaultPeriodUsec {
 				f.Remedies[0].Summary = "Enable the kubelet feature gate CustomCPUCFSQuotaPeriod. Without it, the quota does not follow the period."
-				f.Remedies[0].Instead = []string{"Set cpuCFSQuotaPeriod back to 100ms."}
+				f.Remedies = f.Remedies[0].WithInstead("Set cpuCFSQuotaPeriod back to 100ms.")
 			}
 		default:
 			continue

@@ -64,7 +64,7 @@ func cpuQuotaOnExclusiveCPUs(c *Pod) []check.Finding {
 func (c *Pod) liftQuota(f *check.Finding) {
 	switch {
 	case c.leastForNone(f.Subject.Container):
-		f.Headline, f.Remedies = leastForNoneHeadline, []check.Remedy{otherRuntime}
+		f.Headline, f.Remedies = leastForNoneHeadline, otherRuntime()
 	case c.RulesKnown && c.Rules.Before(33):
 		f.Because = append(f.Because, c.APIEvidence("status.nodeInfo.kubeletVersion", c.Versions().Kubelet, "kubelets before 1.33 set the quota of exclusive CPUs"))
 		f.Remedies = []check.Remedy{{Summary: "Upgrade the kubelet to 1.33 or later, then recreate the pod.", Effect: "Exclusive CPUs then get no quota, at container and pod level."}}

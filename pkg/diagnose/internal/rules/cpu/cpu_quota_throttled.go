@@ -83,7 +83,7 @@ func (c *Pod) addCgroupDetails(f *check.Finding, m Measurement) {
 		f.CapCause(report.Possible) // kernel-quota-bug looks like bursts
 	}
 	if c.leastForNone(m.Container.Name) {
-		f.Remedies = []check.Remedy{otherRuntime}
+		f.Remedies = otherRuntime()
 	}
 }
 

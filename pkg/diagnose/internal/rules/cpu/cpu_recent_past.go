@@ -83,7 +83,6 @@ func (c *Pod) withdraw(f *check.Finding, reason report.Reason, evidence []report
 	f.Cap(report.Likely)
 	f.Remedies = []check.Remedy{{
 		Summary: "Watch the pod through a full cycle of its work.",
-		Instead: []string{"To read its history from Prometheus, add --since=24h."},
 		Steps:   change.Plugin("top", "pods", c.Object.Name, "-n", c.Object.Namespace, "-w"),
-	}}
+	}, check.Instead("To read its history from Prometheus, add --since=24h.")}
 }

@@ -168,7 +168,6 @@ func poolRemedies(p PoolState) []check.Remedy {
 	}, {
 		Alternative: true,
 		Summary:     "Move pods of the shared pool to another node.",
-		Instead:     []string{"Allocate fewer exclusive CPUs on this node."},
 		Effect:      "The pool then has the CPUs that its users request.",
-	}}
+	}, check.Instead("Allocate fewer exclusive CPUs on this node.")}
 }

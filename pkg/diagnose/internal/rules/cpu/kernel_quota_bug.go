@@ -50,10 +50,9 @@ func kernelQuotaBug(c *Pod) []check.Finding {
 		field, _ := c.LimitField(k.Name, corev1.ResourceCPU)
 		f.Remedies = []check.Remedy{newerKernel, {
 			Summary:  "Until then, raise " + field + ".",
-			Instead:  []string{"Until the kernel is upgraded, remove " + field + " and keep the request."},
 			Effect:   "More quota per period leaves more slices; without a quota nothing expires.",
 			Cautions: report.Warn(report.CautionSideEffect, "A limit unequal to the request makes a Guaranteed pod Burstable."),
-		}}
+		}, check.Instead("Until the kernel is upgraded, remove " + field + " and keep the request.")}
 		out = append(out, f)
 	}
 	return out

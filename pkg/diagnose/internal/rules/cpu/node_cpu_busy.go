@@ -118,7 +118,7 @@ func (c *Pod) fillsNode(t nodeTime, own taker) []check.Finding {
 	f := check.NewFinding(report.NodeCPUBusy, report.Likely, c.Subject(""), fmt.Sprintf("The pod uses %s of the %.3g CPUs of its node, which has no idle CPU time.", check.Cores(own.cpus), t.cpus), t.because...)
 	f.Harm = t.used / t.cpus
 	f.Headline = fmt.Sprintf("the pod itself uses %.1f of its node's %.3g CPUs, and none are idle", own.cpus, t.cpus)
-	f.Remedies = []check.Remedy{{Summary: "Run the pod on a node with more CPUs.", Instead: []string{"To spread the load, add replicas.", "If this usage is unexpected, profile the program."}}}
+	f.Remedies = []check.Remedy{{Summary: "Run the pod on a node with more CPUs."}, check.Instead("To spread the load, add replicas."), check.Instead("If this usage is unexpected, profile the program.")}
 	return []check.Finding{f}
 }
 
@@ -153,7 +153,7 @@ func (n *Node) shortOfCPU(t nodeTime, subject report.Subject, waits facts.Answer
 	switch {
 	case t.stolen >= stolenShare*t.cpus:
 		return finding(report.NodeCPUSlowed, fmt.Sprintf("the hypervisor withholds %s of the node's CPU time", check.Percent(t.stolen/t.cpus)),
-			[]report.Figure{bar("steal", t.stolen, fmt.Sprintf("%.2f of %.3g CPUs, as steal time", t.stolen, t.cpus))}, n.unstolen())
+			[]report.Figure{bar("steal", t.stolen, fmt.Sprintf("%.2f of %.3g CPUs, as steal time", t.stolen, t.cpus))}, n.unstolen()...)
 	case t.interrupts >= interruptsShare*t.cpus:
 		return finding(report.NodeCPUBusy, fmt.Sprintf("interrupts take %s of the node's CPU time", check.Percent(t.interrupts/t.cpus)),
 			[]report.Figure{bar("IRQs", t.interrupts, fmt.Sprintf("%.2f of %.3g CPUs", t.interrupts, t.cpus))}, n.interruptRemedy())
@@ -174,7 +174,7 @@ func (n *Node) shortOfCPU(t nodeTime, subject report.Subject, waits facts.Answer
 	if t.used < 0.95*t.cpus {
 		left = "little"
 	}
-	out := finding(report.NodeCPUBusy, fmt.Sprintf("the node has %s idle CPU: %.1f of %.3g are in use", left, t.used, t.cpus), figures, n.lessOf(most))
+	out := finding(report.NodeCPUBusy, fmt.Sprintf("the node has %s idle CPU: %.1f of %.3g are in use", left, t.used, t.cpus), figures, n.lessOf(most)...)
 	if subject.Kind == "Node" {
 		n.addStarvedPods(&out[0])
 	}
@@ -196,20 +196,20 @@ func (n *Node) interruptRemedy() check.Remedy {
 var burstable = regexp.MustCompile(`^(?:t2|t3|t3a|t4g)\.|^Standard_B|^(?:e2-(?:micro|small|medium)|f1-micro|g1-small)$`)
 
 // unstolen gets a machine the CPU time that its host keeps from it.
-func (n *Node) unstolen() check.Remedy {
+func (n *Node) unstolen() []check.Remedy {
 	if n.Object != nil {
 		if kind := n.Object.Labels[corev1.LabelInstanceTypeStable]; burstable.MatchString(kind) {
-			return check.Remedy{Summary: fmt.Sprintf("Use a non-burstable instance type: this %s has spent its CPU credits. On AWS you can also enable unlimited credits.", kind)}
+			return []check.Remedy{{Summary: fmt.Sprintf("Use a non-burstable instance type: this %s has spent its CPU credits. On AWS you can also enable unlimited credits.", kind)}}
 		}
 	}
-	return check.Remedy{Summary: "Move the VM off its overcommitted host. In a cloud, stop and start it.", Instead: []string{"Use an instance type with dedicated CPUs."}}
+	return check.Remedy{Summary: "Move the VM off its overcommitted host. In a cloud, stop and start it."}.WithInstead("Use an instance type with dedicated CPUs.")
 }
 
 // ofKubelet are services without which no pod runs, so that none of them is to be limited.
 var ofKubelet = regexp.MustCompile(`^(?:kubelet|containerd|docker|crio?|cri-docker|k3s|rke2|k0s|snap\.microk8s)\b`)
 
 // lessOf says how the one that uses most leaves others their share.
-func (n *Node) lessOf(most taker) check.Remedy {
+func (n *Node) lessOf(most taker) []check.Remedy {
 	switch {
 	case most.pod != nil && len(most.pod.Spec.Containers) > 0:
 		p := podOf(facts.NewUnreadPod(n.Node, most.pod))
@@ -220,17 +220,17 @@ func (n *Node) lessOf(most taker) check.Remedy {
 			r := fix.Change(p.Pod, busiest.Name, fmt.Sprintf("Raise requests.cpu of %s to its usage, so that the scheduler accounts for it.", strings.TrimPrefix(most.name, "pod ")), amount, nil)
 			return r.WithInstead("If that pod should use less, set a limit on its CPU.")
 		}
-		return check.Remedy{Summary: fmt.Sprintf("Set a CPU limit on %s.", strings.TrimPrefix(most.name, "pod ")), Instead: []string{"Move that pod to a dedicated node."}}
+		return check.Remedy{Summary: fmt.Sprintf("Set a CPU limit on %s.", strings.TrimPrefix(most.name, "pod "))}.WithInstead("Move that pod to a dedicated node.")
 	case ofKubelet.MatchString(most.unit):
-		return check.Remedy{
+		return []check.Remedy{{
 			Summary: fmt.Sprintf("Check the log of %s. Frequent exec probes and restarting containers are common causes of its CPU usage.", most.unit),
 			Steps:   nodefix.Shell(n.Node, change.Reads, "journalctl -u "+change.Quote(most.unit)+" -n 100 --no-pager"),
-		}
+		}}
 	case most.unit != "":
-		return check.Remedy{
+		return []check.Remedy{{
 			Summary: fmt.Sprintf("Check why %s uses so much CPU.", most.unit),
 			Steps:   nodefix.Shell(n.Node, change.Reads, "systemctl status "+change.Quote(most.unit)+" --no-pager"),
-		}
+		}}
 	}
-	return check.Remedy{Summary: "Find the top processes on the node, and limit them.", Instead: []string{"If they need that much, add CPUs to the node."}, Steps: nodefix.Shell(n.Node, change.Reads, "top -b -n 1 | head -20")}
+	return check.Remedy{Summary: "Find the top processes on the node, and limit them.", Steps: nodefix.Shell(n.Node, change.Reads, "top -b -n 1 | head -20")}.WithInstead("If they need that much, add CPUs to the node.")
 }

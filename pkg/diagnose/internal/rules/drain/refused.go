@@ -39,8 +39,7 @@ func (n *Node) Refused() []check.Finding {
 		f.Headline = fmt.Sprintf("%d PodDisruptionBudgets select the pod, so it cannot be evicted", len(h.PDBs))
 		f.Key = strings.Join(names, ",")
 		f.Remedies = []check.Remedy{{Summary: "Make only one PodDisruptionBudget select the pod: narrow the selectors of " + scaledown.Some(names) + ".",
-			Instead: []string{"If they are duplicates, delete all but one."},
-			Steps:   change.Inspect(h.Pod.Namespace, "get", "poddisruptionbudgets"), Effect: "the remaining PodDisruptionBudget then decides"}}
+			Steps: change.Inspect(h.Pod.Namespace, "get", "poddisruptionbudgets"), Effect: "the remaining PodDisruptionBudget then decides"}, check.Instead("If they are duplicates, delete all but one.")}
 		if n.Considered() != nil { // a blocker of the node, whose fix is simulated
 			f.Subject, f.Headline = n.Subject(), check.Headline(fmt.Sprintf("%d PodDisruptionBudgets select pod %s, so it cannot be evicted", len(h.PDBs), name))
 			f.Remedies = append(scaledown.Remedies(scaledown.Fixes(n.Cluster).DropDuplicates(h.PDBs)...), f.Remedies...)

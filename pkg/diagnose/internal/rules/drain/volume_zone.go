@@ -56,8 +56,7 @@ func (n *Node) keptInZone(answer *placement.Answer, pod placement.Pod, r placeme
 	f.Arithmetic = others
 	f.Key = r.Volume
 	f.Remedies = []check.Remedy{{Summary: fmt.Sprintf("Free capacity on a node in %s.", scaledown.Some(r.Zones)),
-		Instead:  []string{"Add a node in the volume's zone."},
-		Cautions: report.Warn(report.CautionPrecondition, "Moving to another zone needs a new volume and a copy of the data.")}}
+		Cautions: report.Warn(report.CautionPrecondition, "Moving to another zone needs a new volume and a copy of the data.")}, check.Instead("Add a node in the volume's zone.")}
 	for _, other := range pod.Reasons {
 		if other.Check == placement.Resources && other.Enough {
 			f.Remedies[0].Effect = fmt.Sprintf("node %s fits the pod once it has %s of %s free; now it has %s", other.Example.Name(), scaledown.Thousandths(other.Resource, other.Need), other.Resource, scaledown.Thousandths(other.Resource, other.Free))

@@ -40,10 +40,10 @@ func diskExhausted(n *facts.Node) []check.Finding {
 		f.Figures = append(f.Figures, report.FigureNote.Row(fmt.Sprintf("the kubelet has no eviction threshold for %s, so it evicts no pods", s.Name)))
 		f.Because = append(f.Because, n.ConfigEvidence("evictionHard", check.Join(nodepressure.ThresholdNames(n)), "no threshold for "+s.Name))
 	}
-	f.Remedies = []check.Remedy{unguardedDiskRemedy(n, s.Inodes()), {
+	f.Remedies = append(unguardedDiskRemedies(n, s.Inodes()), check.Remedy{
 		Summary: fmt.Sprintf("Set an evictionHard threshold for %s, so that the kubelet deletes unused images and evicts pods in time.", s.Name),
 		Effect:  "Setting evictionHard replaces all defaults, so list every signal that you need.",
-	}}
+	})
 	return []check.Finding{f}
 }
 

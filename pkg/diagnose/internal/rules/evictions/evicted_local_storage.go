@@ -30,7 +30,8 @@ func evictedLocalStorage(c *facts.Pod) []check.Finding {
 	subject, counted, limit := c.Subject(""), "", asLimit(t.Limit)
 	var because []report.Evidence
 	var arithmetic string
-	remedy, headline := check.Remedy{}, ""
+	var remedies []check.Remedy
+	var headline string
 	switch t.Kind {
 	case eviction.EmptyDirLimit:
 		headline = fmt.Sprintf("volume %s exceeded its sizeLimit of %s", t.Volume, limit)
@@ -45,16 +46,16 @@ func evictedLocalStorage(c *facts.Pod) []check.Finding {
 			}
 			because = append(because, c.PodField(fmt.Sprintf("spec.volumes[%d].emptyDir.sizeLimit", i), size, "volume "+v.Name+mediumText(v.EmptyDir.Medium)+mountedBy(c, v.Name)))
 		}
-		remedy = check.Remedy{Summary: fmt.Sprintf("Raise the sizeLimit of volume %s.", t.Volume), Instead: []string{"Write the data to a PersistentVolumeClaim."}}
+		remedies = check.Remedy{Summary: fmt.Sprintf("Raise the sizeLimit of volume %s.", t.Volume)}.WithInstead("Write the data to a PersistentVolumeClaim.")
 		if t.Volume == "" {
-			headline, remedy.Summary = "an emptyDir volume exceeded its sizeLimit", "Raise the sizeLimit of the busiest emptyDir volume."
+			headline, remedies[0].Summary = "an emptyDir volume exceeded its sizeLimit", "Raise the sizeLimit of the busiest emptyDir volume."
 		} else if size, ok := twice(limit); ok {
-			remedy = fix.ChangeVolume(c, t.Volume, fmt.Sprintf("Raise sizeLimit to %s. Demand above the current limit is unknown, so check usage afterwards.", size.String()), size)
+			remedies = []check.Remedy{fix.ChangeVolume(c, t.Volume, fmt.Sprintf("Raise sizeLimit to %s. Demand above the current limit is unknown, so check usage afterwards.", size.String()), size)}
 			if all := resourcehelper.PodLimits(c.Object, resourcehelper.PodResourcesOptions{})[corev1.ResourceEphemeralStorage]; !all.IsZero() && all.Cmp(size) <= 0 {
-				remedy.Summary += fmt.Sprintf(" Also raise limits.ephemeral-storage (%s), which includes the volume.", all.String())
+				remedies[0].Summary += fmt.Sprintf(" Also raise limits.ephemeral-storage (%s), which includes the volume.", all.String())
 			}
 		}
-		remedy.Effect = "The kubelet measures usage at most every 10s and evicts the whole pod. sizeLimit does not block writes, except with medium: Memory, where it sets the tmpfs size."
+		remedies[0].Effect = "The kubelet measures usage at most every 10s and evicts the whole pod. sizeLimit does not block writes, except with medium: Memory, where it sets the tmpfs size."
 	case eviction.PodStorageLimit:
 		counted = "writable layers, logs and emptyDir volumes of all containers"
 		headline = "the pod exceeded its total ephemeral-storage limit of " + limit
@@ -73,8 +74,8 @@ func evictedLocalStorage(c *facts.Pod) []check.Finding {
 			only = of[0]
 			headline = fmt.Sprintf("the pod exceeded %s of ephemeral-storage, the limit set only on %s", limit, only)
 		}
-		remedy = moreStorage(c, only, limit, "Raise limits.ephemeral-storage of the container that writes the most. The kubelet does not report which container that is.")
-		remedy.Effect = "The sum of the containers' limits applies to the whole pod, including emptyDir volumes."
+		remedies = moreStorage(c, only, limit, "Raise limits.ephemeral-storage of the container that writes the most. The kubelet does not report which container that is.")
+		remedies[0].Effect = "The sum of the containers' limits applies to the whole pod, including emptyDir volumes."
 	case eviction.ContainerStorageLimit:
 		counted = "the writable layer and logs"
 		headline = "exceeded limits.ephemeral-storage of " + limit
@@ -87,8 +88,8 @@ func evictedLocalStorage(c *facts.Pod) []check.Finding {
 				because = append(because, c.PodField(k.Field("spec")+".resources.limits.ephemeral-storage", check.QuantityOrNone(k.Resources.Limits, corev1.ResourceEphemeralStorage), ""))
 			}
 		}
-		remedy = moreStorage(c, t.Container, limit, "Raise limits.ephemeral-storage of container "+t.Container+".")
-		remedy.Effect = "Volumes count toward the pod's total limit, but not toward a single container's limit."
+		remedies = moreStorage(c, t.Container, limit, "Raise limits.ephemeral-storage of container "+t.Container+".")
+		remedies[0].Effect = "Volumes count toward the pod's total limit, but not toward a single container's limit."
 	default:
 		return nil
 	}
@@ -104,7 +105,7 @@ func evictedLocalStorage(c *facts.Pod) []check.Finding {
 	f.Headline, f.Figures = headline, evictionFigures(c, t)
 	f.Because = append(evictionEvidence(c, t), because...)
 	f.Arithmetic = arithmetic
-	f.Remedies = []check.Remedy{remedy}
+	f.Remedies = remedies
 	return []check.Finding{f}
 }
 
@@ -120,12 +121,12 @@ func runningWithStorageLimit(c *facts.Pod) (names []string) {
 
 // moreStorage doubles a container's limit for the node's disk; otherwise is what to do
 // where the limit cannot be read, or is not one container's.
-func moreStorage(c *facts.Pod, container, limit, otherwise string) check.Remedy {
+func moreStorage(c *facts.Pod, container, limit, otherwise string) []check.Remedy {
 	size, ok := twice(limit)
 	if !ok || container == "" {
 		return check.Remedy{Summary: otherwise}.WithInstead("Keep fewer temporary files and logs in the container.")
 	}
-	return fix.Change(c, container, fmt.Sprintf("Raise limits.ephemeral-storage to %s. Demand above the current limit is unknown, so check usage afterwards.", size.String()), nil, corev1.ResourceList{corev1.ResourceEphemeralStorage: size})
+	return []check.Remedy{fix.Change(c, container, fmt.Sprintf("Raise limits.ephemeral-storage to %s. Demand above the current limit is unknown, so check usage afterwards.", size.String()), nil, corev1.ResourceList{corev1.ResourceEphemeralStorage: size})}
 }
 
 // asLimit is a limit of the kubelet's message as people write it: the kubelet adds up the

@@ -58,7 +58,7 @@ func namesakeEvicted(c *facts.Pod) []check.Finding {
 			f.Remedies = evictionRemedies(c.Node, t)
 		}
 		if more, ok := requestUse(c, t); ok {
-			f.Remedies = []check.Remedy{more}
+			f.Remedies = more
 		}
 		return []check.Finding{f}
 	}
@@ -97,7 +97,7 @@ func evictedFinding(c *facts.Pod, t nodepressure.Eviction) check.Finding {
 		disk.describe(c, t, &f)
 	}
 	if t.Resource == string(corev1.ResourceMemory) && len(t.Consumers) == 0 && t.Threshold != "" && signal != nodepressure.SignalAllocatable && alloc.QOSClass(c.Object, c.Rules) == corev1.PodQOSGuaranteed {
-		f.Remedies = []check.Remedy{{Summary: "Free memory on the node. A Guaranteed pod is evicted only because of other usage, such as system services.", Instead: []string{"To have other pods evicted first, raise the pod's priority.", "If the eviction threshold is higher than the node needs, lower it."}}}
+		f.Remedies = []check.Remedy{{Summary: "Free memory on the node. A Guaranteed pod is evicted only because of other usage, such as system services."}, check.Instead("To have other pods evicted first, raise the pod's priority."), check.Instead("If the eviction threshold is higher than the node needs, lower it.")}
 	}
 	if since := clearedAt(c.Node, corev1.NodeConditionType(t.Conditions)); since.After(c.Object.CreationTimestamp.Time) && len(nodepressure.Reported(c.Node)) == 0 {
 		f.Figures = append(f.Figures, report.FigureNote.Row("the pressure cleared at "+c.Clocks([]time.Time{since})))
@@ -118,7 +118,7 @@ func evictedFinding(c *facts.Pod, t nodepressure.Eviction) check.Finding {
 		f.Remedies, f.Because = []check.Remedy{lower, {Summary: f.Remedies[0].Summary}}, append(f.Because, because)
 	}
 	if own, ok := ownDoing(t); ok {
-		f.Remedies = []check.Remedy{own}
+		f.Remedies = own
 	}
 	f.Remedies = withRequest(c, t, f.Remedies)
 	if n := evictionCount(c); n > 1 && len(evictionsOfName(c)) > 1 {
@@ -140,7 +140,7 @@ func withRequest(c *facts.Pod, t nodepressure.Eviction, remedies []check.Remedy)
 	case !t.Filled() && (t.Threshold != "" || !wroteMuch(c, t)):
 		return append(remedies, diskRequestInstead(c, t)...)
 	}
-	return append([]check.Remedy{request}, remedies...)
+	return append(request, remedies...)
 }
 
 // wroteMuch says whether the pod held so much of the disk that it matters. Old kubelets do not say how much was missing.
@@ -252,17 +252,17 @@ func evictionRemedies(n *facts.Node, t nodepressure.Eviction) []check.Remedy {
 		const effect = "The condition remains for evictionPressureTransitionPeriod (5m by default) after the pressure clears."
 		switch {
 		case strings.Contains(t.Conditions, string(corev1.NodeDiskPressure)):
-			r := diskRemedy(n, false)
+			remedies := diskRemedies(n, false)
+			r := &remedies[0]
 			r.Summary, r.Effect = "Free disk space on the node, which admits only critical pods until then. "+r.Summary, effect
-			return []check.Remedy{r}
+			return remedies
 		case strings.Contains(t.Conditions, string(corev1.NodePIDPressure)):
 			return []check.Remedy{{Summary: "Find the pod that leaks processes or threads. Until then, the node admits only critical pods.", Effect: effect}}
 		}
 		return []check.Remedy{{
 			Summary: "Set requests.memory on the pod. Under MemoryPressure, the node rejects only BestEffort pods.",
-			Instead: []string{"Recreate the pod after the pressure has cleared."},
 			Effect:  effect,
-		}}
+		}, check.Instead("Recreate the pod after the pressure has cleared.")}
 	case t.Resource == "memory":
 		out := []check.Remedy{{
 			Summary:  "Set requests.memory close to actual usage, and set limits on workloads that can grow. Look for pods on the node that are far above their requests.",
@@ -274,12 +274,12 @@ func evictionRemedies(n *facts.Node, t nodepressure.Eviction) []check.Remedy {
 		}
 		return out
 	case onOwnImageDisk(n, nodepressure.FiredBy(n, t)):
-		return []check.Remedy{imageDiskRemedy(n)}
+		return imageDiskRemedies(n)
 	case t.Disk():
 		if disk, freed := freedSince(n, t); freed {
-			return []check.Remedy{disk.remedy()}
+			return disk.remedies()
 		}
-		return []check.Remedy{diskRemedy(n, t.Resource == "inodes")}
+		return diskRemedies(n, t.Resource == "inodes")
 	}
 	if t.Resource == "pids" {
 		return []check.Remedy{findForker}
@@ -297,16 +297,16 @@ func newBarePod(n *facts.Node, pod *corev1.Pod) *facts.Pod {
 const evictionGrace = 30 * time.Second
 
 // ownDoing is what to do about a pod that held most of what was missing of a resource that nobody can ask for.
-func ownDoing(t nodepressure.Eviction) (check.Remedy, bool) {
+func ownDoing(t nodepressure.Eviction) ([]check.Remedy, bool) {
 	k, ok := t.Largest()
 	if !ok || !t.Filled() {
-		return check.Remedy{}, false
+		return nil, false
 	}
 	switch t.Resource {
 	case "pids":
-		return check.Remedy{Summary: fmt.Sprintf("Find what starts so many processes or threads in %s. Set podPidsLimit in the kubelet configuration so that one pod cannot use all PIDs.", k.Name)}, true
+		return []check.Remedy{{Summary: fmt.Sprintf("Find what starts so many processes or threads in %s. Set podPidsLimit in the kubelet configuration so that one pod cannot use all PIDs.", k.Name)}}, true
 	case "inodes":
-		return check.Remedy{Summary: fmt.Sprintf("Make %s keep fewer files on the node's disk.", k.Name), Instead: []string{"Move the files to a dedicated volume."}}, true
+		return check.Remedy{Summary: fmt.Sprintf("Make %s keep fewer files on the node's disk.", k.Name)}.WithInstead("Move the files to a dedicated volume."), true
 	}
-	return check.Remedy{}, false
+	return nil, false
 }

@@ -100,11 +100,12 @@ func evictionNextFinding(n *facts.Node, p nodepressure.Pressure, q evictionQueue
 	}}
 	f.Remedies = append(requestOfNext(newBarePod(n, pod), p, next), f.Remedies...)
 	if nodepressure.ConditionOf(p.Name) == corev1.NodeDiskPressure && p.Met() {
-		f.Remedies = append([]check.Remedy{diskRemedy(n, p.Inodes())}, f.Remedies...)
+		disk := diskRemedies(n, p.Inodes())
 		if !p.Inodes() && onImageDisk(n, p) {
-			f.Remedies[0].Summary = "Enlarge the disk that holds the runtime's root directory. It stores images and writable container layers."
-			f.Remedies[0].Instead = []string{"Move the runtime's root directory to a larger disk."}
+			disk[0].Summary = "Enlarge the disk that holds the runtime's root directory. It stores images and writable container layers."
+			disk = disk[0].WithInstead("Move the runtime's root directory to a larger disk.")
 		}
+		f.Remedies = append(disk, f.Remedies...)
 	}
 	if holds, ok := diskBreakdownFigure(n); ok && resourceOf(p.Name) == string(corev1.ResourceEphemeralStorage) {
 		f.Figures = append(f.Figures, holds)
@@ -145,8 +146,8 @@ func requestOfNext(c *facts.Pod, p nodepressure.Pressure, next eviction.Candidat
 		r, ok = requestOf(c, k.Name, corev1.ResourceEphemeralStorage, used, int64(memsize.WithHeadroom(uint64(max(used, 0)))), fmt.Sprintf(why, corev1.ResourceEphemeralStorage))
 	case nodepressure.ConditionOf(p.Name) == corev1.NodeMemoryPressure && c.OnlyContainerName() != "":
 		r, ok = requestOf(c, k.Name, corev1.ResourceMemory, next.Usage, next.Usage, fmt.Sprintf(why, corev1.ResourceMemory))
-		if mostOfNode(c, next.Usage) {
-			r = r.WithInstead(limitInstead(c, k.Name))
+		if ok && mostOfNode(c, next.Usage) {
+			return r.WithInstead(limitInstead(c, k.Name))
 		}
 	}
 	if !ok {

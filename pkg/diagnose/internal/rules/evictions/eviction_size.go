@@ -66,11 +66,11 @@ func requestInstead(c *facts.Pod, container string, used int64, plus string) []c
 }
 
 // requestUse raises the request of the container that used the most above its usage at the eviction, which is a lower bound of its need.
-func requestUse(c *facts.Pod, t nodepressure.Eviction) (check.Remedy, bool) {
+func requestUse(c *facts.Pod, t nodepressure.Eviction) ([]check.Remedy, bool) {
 	name := corev1.ResourceName(t.Resource)
 	k, used, whose := usageToRequest(t)
 	if used <= 0 {
-		return check.Remedy{}, false
+		return nil, false
 	}
 	want := int64(memsize.WithHeadroom(uint64(used)))
 	why := fmt.Sprintf("Raise requests.%s above the %s that %s used, because pods below their request are evicted last.", name, check.Bytes(uint64(used)), whose)
@@ -87,16 +87,17 @@ func requestUse(c *facts.Pod, t nodepressure.Eviction) (check.Remedy, bool) {
 		want, why = (room-room/reserve)&^(fix.WholeSteps-1), why+" The new request is the most that this type of node can hold."
 	}
 	if k.Pod {
-		return podRequestOf(c, want, why)
+		r, ok := podRequestOf(c, want, why)
+		return []check.Remedy{r}, ok
 	}
 	r, ok := requestOf(c, k.Name, name, used, want, why)
 	switch {
 	case usedLittle(c, atMost(c, t)):
 		r.Warn(report.CautionSideEffect, "The kubelet then evicts other pods first: limit those that are far above their requests.")
 	case mostOfNode(c, used):
-		r = r.WithInstead(limitInstead(c, k.Name))
+		return r.WithInstead(limitInstead(c, k.Name)), ok
 	}
-	return r, ok
+	return []check.Remedy{r}, ok
 }
 
 // othersExcess is how much the other containers used above their requests.

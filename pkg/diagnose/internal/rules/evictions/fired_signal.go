@@ -69,17 +69,15 @@ func addSignal(n *facts.Node, f *check.Finding, t nodepressure.Eviction) {
 	}
 }
 
-// imageDiskRemedy is for an image filesystem of its own, which cleaning up the kubelet's disk does not relieve.
-func imageDiskRemedy(n *facts.Node) check.Remedy {
+// imageDiskRemedies is for an image filesystem of its own, which cleaning up the kubelet's disk does not relieve.
+func imageDiskRemedies(n *facts.Node) []check.Remedy {
 	stats, _ := n.Stats()
 	if disks, _ := eviction.DisksOf(stats); disks == eviction.ImageDisk {
 		return check.Remedy{Summary: "Enlarge the image filesystem. The kubelet already deleted unused images. List the others by size:",
-			Instead: []string{"Run fewer or smaller images on the node."},
-			Steps:   nodefix.Shell(n, change.Reads, "crictl images")}
+			Steps: nodefix.Shell(n, change.Reads, "crictl images")}.WithInstead("Run fewer or smaller images on the node.")
 	}
 	return check.Remedy{Summary: "Enlarge the image filesystem. It holds images and writable layers. List the layers' sizes:",
-		Instead: []string{"Move what containers write to volumes."},
-		Steps:   nodefix.Shell(n, change.Reads, "crictl stats")}
+		Steps: nodefix.Shell(n, change.Reads, "crictl stats")}.WithInstead("Move what containers write to volumes.")
 }
 
 // reservationRemedy is for a node that had memory to spare when its pods reached the allocatable.

@@ -43,20 +43,18 @@ func (d freedDisk) describe(c *facts.Pod, t nodepressure.Eviction, f *check.Find
 		arithmetic = f.Arithmetic + "; " + arithmetic
 	}
 	f.Arithmetic = arithmetic
-	r := d.remedy()
+	f.Remedies = d.remedies()
 	if hasEmptyDir(c) {
-		r.Summary += " The pod's emptyDir was on this disk, and may have held the freed space."
-		r.Instead = []string{"Replace the emptyDir with a persistent or generic ephemeral volume."}
+		f.Remedies[0].Summary += " The pod's emptyDir was on this disk, and may have held the freed space."
+		f.Remedies = f.Remedies[0].WithInstead("Replace the emptyDir with a persistent or generic ephemeral volume.")
 	} else if t.Filled() {
-		r.Instead = nil
+		f.Remedies = f.Remedies[:1]
 	}
-	f.Remedies = []check.Remedy{r}
 }
 
-func (d freedDisk) remedy() check.Remedy {
+func (d freedDisk) remedies() []check.Remedy {
 	return check.Remedy{
 		Short: "use larger node disks", Summary: fmt.Sprintf("Use node disks larger than %s.", d.now.Amount(d.now.Capacity)),
-		Instead: []string{"Set limits.ephemeral-storage on the pods that write much, so that they cannot fill the disk."},
-		Effect:  "The kubelet deletes unused images before it evicts, and the files of a pod after it.",
-	}
+		Effect: "The kubelet deletes unused images before it evicts, and the files of a pod after it.",
+	}.WithInstead("Set limits.ephemeral-storage on the pods that write much, so that they cannot fill the disk.")
 }

@@ -17,82 +17,78 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// diskRemedy is for a node whose disk is full.
-func diskRemedy(n *facts.Node, inodes bool) check.Remedy {
+// diskRemedies is for a node whose disk is full.
+func diskRemedies(n *facts.Node, inodes bool) []check.Remedy {
 	pod, used, ok := largestWriter(n)
 	// The kubelet deletes a terminated pod's files, and kubectl exec cannot reach it.
 	ok = ok && !slices.ContainsFunc(n.Pods, func(p corev1.Pod) bool { return string(p.UID) == pod.PodRef.UID && !facts.Active(&p) })
 	if maker, files, ok := largestInodeUser(n); ok && inodes {
 		return check.Remedy{
 			Summary: fmt.Sprintf("Make pod %s/%s create fewer files. It uses %d inodes on this disk.", maker.PodRef.Namespace, maker.PodRef.Name, files),
-			Instead: []string{"Move the files to a dedicated volume."},
 			Effect:  "Deleting the pod frees the inodes immediately.",
-		}
+		}.WithInstead("Move the files to a dedicated volume.")
 	}
 	if images, ok := imagesShare(n); ok && !inodes {
 		return check.Remedy{
 			Summary: fmt.Sprintf("Use larger node disks. Images use %s of this disk, and the kubelet deletes the unused ones before it evicts.", check.Bytes(images)),
-			Instead: []string{"Run fewer or smaller images on the node."},
-		}
+		}.WithInstead("Run fewer or smaller images on the node.")
 	}
 	noPodDominates := !ok || usageOutsidePods(n).bytes > used
 	if tool := containerTool(n); tool != "" && !inodes && noPodDominates {
-		return sharedDiskRemedy(tool)
+		return []check.Remedy{sharedDiskRemedy(tool)}
 	}
 	if b := usageOutsidePods(n); b.bytes > used && !inodes {
 		where := "outside pods and images."
 		if b.withImages {
 			where = "outside pods, in images or other files."
 		}
-		return check.Remedy{
+		return []check.Remedy{{
 			Summary: fmt.Sprintf("Check files on the host: at least %s of the node's disk usage is %s%s List the largest directories:", check.Bytes(b.bytes), where, onNodeDisk(b.claims)),
 			Steps:   nodefix.Shell(n, change.Reads, "du -xkd 4 / | sort -n | tail -20"),
-		}
+		}}
 	}
 	if most, withImages := inodesOutsidePods(n); inodes && most {
 		where := " and images"
 		if withImages {
 			where = ", in images or other files"
 		}
-		return check.Remedy{
+		return []check.Remedy{{
 			Summary: fmt.Sprintf("Find what creates so many files: most are outside pods%s. List the directories with the most files:", where),
 			Steps:   nodefix.Shell(n, change.Reads, "du --inodes -xd 4 / | sort -n | tail -20"),
-		}
+		}}
 	}
 	if ok && !inodes {
 		if logs := logsOf(pod); logs > used/2 {
-			return check.Remedy{
+			return []check.Remedy{{
 				Summary: fmt.Sprintf("Reduce the logging of pod %s/%s, whose logs use %s of the disk. The kubelet's containerLogMaxSize and containerLogMaxFiles cap log size.",
 					pod.PodRef.Namespace, pod.PodRef.Name, check.Bytes(logs)),
 				Steps:  change.Inspect(pod.PodRef.Namespace, "logs", pod.PodRef.Name, "--all-containers", "--tail", "20"),
 				Effect: "Deleting the pod frees the space immediately.",
-			}
+			}}
 		}
-		return check.Remedy{
+		return []check.Remedy{{
 			Summary: fmt.Sprintf("Clean up the files of pod %s/%s (%s), and set limits.ephemeral-storage. List its largest directories:", pod.PodRef.Namespace, pod.PodRef.Name, check.Bytes(used)),
 			Steps:   change.Inspect(pod.PodRef.Namespace, "exec", pod.PodRef.Name, "--", "sh", "-c", "du -xk / | sort -n | tail"),
 			Effect:  "Files written outside volumes are deleted with the pod.",
-		}
+		}}
 	}
 	return check.Remedy{
 		Summary: "Find what fills the node's disk. If pod logs, emptyDir volumes and writable layers are small, check images and host files.",
-		Instead: []string{"Enlarge the node's disk."},
 		Steps:   diskUse(n, inodes),
 		Effect:  "The kubelet deletes unused images before it evicts. Pods below their requests.ephemeral-storage are evicted only after pods above theirs.",
-	}
+	}.WithInstead("Enlarge the node's disk.")
 }
 
-// unguardedDiskRemedy is for a full disk without an eviction threshold. Only there has the kubelet not tried to delete unused images.
-func unguardedDiskRemedy(n *facts.Node, inodes bool) check.Remedy {
+// unguardedDiskRemedies is for a full disk without an eviction threshold. Only there has the kubelet not tried to delete unused images.
+func unguardedDiskRemedies(n *facts.Node, inodes bool) []check.Remedy {
 	images, most := imagesShare(n)
 	if !most || inodes {
-		return diskRemedy(n, inodes)
+		return diskRemedies(n, inodes)
 	}
 	return check.Remedy{
 		Summary: fmt.Sprintf("Delete unused images. Images use %s of this disk.", check.Bytes(images)),
-		Instead: []string{"Use larger node disks."},
 		Steps:   nodefix.Shell(n, change.Modifies, "crictl rmi --prune").Irreversible("A deleted image has to be pulled again."),
-	}
+	}.WithInstead("Use larger node disks.")
 }
 
 // diskNames are the display names of the kubelet's two filesystems, by eviction signal.

@@ -43,7 +43,7 @@ func pressureUnranked(n *facts.Node) []check.Finding {
 			if inodes {
 				f.Headline = "DiskPressure: the disk is almost out of inodes, so the kubelet evicts pods"
 			}
-			f.Remedies = []check.Remedy{diskRemedy(n, inodes)}
+			f.Remedies = diskRemedies(n, inodes)
 			if holds, ok := diskBreakdownFigure(n); ok {
 				f.Figures = append(f.Figures, holds)
 			}
@@ -170,7 +170,7 @@ func imageGCInsufficient(n *facts.Node) []check.Finding {
 	if diskEvents.Is(kept.Value, "NoUnusedImages") {
 		f.Headline = "image garbage collection finds no unused images to delete"
 	}
-	f.Remedies = []check.Remedy{diskRemedy(n, false)}
+	f.Remedies = diskRemedies(n, false)
 	return []check.Finding{f}
 }
 
@@ -184,7 +184,7 @@ func outOfDisk(n *facts.Node) []check.Finding {
 			continue
 		}
 		f := check.NewFinding(report.DiskExhausted, report.Proven, n.Subject(), "The node reports OutOfDisk. The kubelet rejects new pods until disk space is freed.", n.APIEvidence("status.conditions[OutOfDisk]", string(c.Status), c.Message))
-		f.Headline, f.Remedies = "the node reports OutOfDisk and rejects new pods", []check.Remedy{diskRemedy(n, false)}
+		f.Headline, f.Remedies = "the node reports OutOfDisk and rejects new pods", diskRemedies(n, false)
 		return []check.Finding{f}
 	}
 	return nil

@@ -47,7 +47,7 @@ func volumeFull(c *facts.Pod) []check.Finding {
 		if what == "inodes" && hasSize(&v.FsStats) && *v.Available > *v.Capacity/20 {
 			f.Figures = []report.Figure{{Name: "space", Text: check.Bytes(*v.Available) + " free, but new files also need inodes"}}
 		}
-		f.Remedies = []check.Remedy{expandClaim(v, what)}
+		f.Remedies = expandClaim(v, what)
 		out = append(out, f)
 	}
 	return out
@@ -63,15 +63,15 @@ func usedUp(left, all *uint64) bool {
 }
 
 // expandClaim expands the claim by half. A larger filesystem also has more inodes.
-func expandClaim(v kubeletstats.VolumeStats, what string) check.Remedy {
+func expandClaim(v kubeletstats.VolumeStats, what string) []check.Remedy {
+	instead := "Delete files from the volume."
 	r := check.Remedy{
 		Summary: "Expand the PersistentVolumeClaim, if its StorageClass allows it.",
-		Instead: []string{"Delete files from the volume."},
 		Effect:  "Most storage drivers expand a volume while the pod is running.",
 	}
 	if what == "inodes" {
 		r.Summary = "Expand the PersistentVolumeClaim, if its StorageClass allows it. A larger volume has more inodes."
-		r.Instead = []string{"Delete small files from the volume."}
+		instead = "Delete small files from the volume."
 	}
 	if v.Capacity != nil && *v.Capacity > 0 && *v.Capacity < 1<<60 {
 		const gi = 1 << 30
@@ -79,5 +79,5 @@ func expandClaim(v kubeletstats.VolumeStats, what string) check.Remedy {
 		claim := change.Object{APIVersion: "v1", Kind: "PersistentVolumeClaim", Namespace: v.Claim.Namespace, Name: v.Claim.Name}
 		r.Steps = change.MergePatch(claim, change.Field(size.String(), "spec", "resources", "requests", "storage"))
 	}
-	return r
+	return r.WithInstead(instead)
 }

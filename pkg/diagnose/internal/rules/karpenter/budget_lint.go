@@ -33,7 +33,7 @@ func budgetNeverFires(p *Pool) []check.Finding {
 			p.Field(budgetPath(i, "schedule"), *b.Schedule, "matches no date"))
 		f.Headline = fmt.Sprintf("schedule %q never matches, so its budget of %s always applies", check.Cut(*b.Schedule, 30), check.Cut(b.Nodes, 12))
 		f.Key = budgetPath(i, "")
-		f.Remedies = []check.Remedy{{Summary: "Use a day that exists in that month.", Instead: []string{"If the disruption budget is not needed, remove it."}, Steps: p.openEditor()}}
+		f.Remedies = []check.Remedy{{Summary: "Use a day that exists in that month.", Steps: p.openEditor()}, check.Instead("If the disruption budget is not needed, remove it.")}
 		out = append(out, f)
 	}
 	return out

@@ -113,8 +113,7 @@ func (n *nodeCase) keepsBeingNominated(e corev1.Event) []check.Finding {
 		n.EventEvidence(e, "Karpenter keeps planning new pods onto the node"))
 	f.Reason, f.Headline = "RepeatedlyNominated", fmt.Sprintf("the node keeps being nominated for pending pods: %d times in %s", e.Count, scaledown.Span(span))
 	f.Remedies = []check.Remedy{{Summary: "Look for a pod that stays Pending, and fix it.",
-		Instead: []string{"If short-lived pods keep arriving, move them to another NodePool."},
-		Steps:   change.Inspect("", "get", "pods", "-A", "--field-selector", "status.phase=Pending")}}
+		Steps: change.Inspect("", "get", "pods", "-A", "--field-selector", "status.phase=Pending")}, check.Instead("If short-lived pods keep arriving, move them to another NodePool.")}
 	return []check.Finding{f}
 }
 

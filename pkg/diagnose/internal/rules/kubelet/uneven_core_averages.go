@@ -107,9 +107,8 @@ func (n *nodeView) unevenRemedies(f *check.Finding, sizes map[int]cpuset.Set, la
 		}
 		out = append(out, check.Remedy{
 			Summary:  fmt.Sprintf("Bring offline siblings online. If the core types differ, run pods with exclusive CPUs on other nodes (single-thread cores: %s).", set),
-			Instead:  []string{"Disable SMT on the node."},
 			Cautions: report.Warn(report.CautionPrecondition, "An assignment that overlaps reserved CPUs makes the kubelet's next start fail."),
-		})
+		}, check.Instead("Disable SMT on the node."))
 	}
 	if len(out) == 0 && averaged {
 		out = append(out, check.Remedy{Summary: "Run pods with exclusive CPUs only on nodes with uniform cores.", Steps: change.Cordon(n.Name)})

@@ -18,14 +18,17 @@ type detail struct {
 	key, shortFix string
 	headline      string
 	// confidence caps that of the finding, if it is set.
-	confidence report.Confidence
-	figures    []report.Figure
-	because    []report.Evidence
-	remedy     check.Remedy
+	confidence   report.Confidence
+	figures      []report.Figure
+	because      []report.Evidence
+	remedy       check.Remedy
+	alternatives []check.Remedy
 }
 
+func (d detail) remedies() []check.Remedy { return append([]check.Remedy{d.remedy}, d.alternatives...) }
+
 func detailOf(c diagnosis.Cause) detail {
-	return detail{reason: c.Reason, key: c.Key, shortFix: c.ShortFix, headline: c.Headline, confidence: c.Confidence, remedy: c.Remedy}
+	return detail{reason: c.Reason, key: c.Key, shortFix: c.ShortFix, headline: c.Headline, confidence: c.Confidence, remedy: c.Remedy, alternatives: c.Alternatives}
 }
 
 // matched is the cause that a signature stands for.

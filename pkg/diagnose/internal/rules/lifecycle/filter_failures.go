@@ -313,7 +313,7 @@ func (fs failures) withDetail(c *facts.Pod, d detail) (detail, []check.Remedy) {
 			d = d.identified(more.reason, more.key, more.shortFix)
 		}
 		d.headline, d.confidence = cmp.Or(more.headline, d.headline), more.confidence
-		return d, []check.Remedy{more.remedy}
+		return d, more.remedies()
 	}
 	return d, nil
 }

@@ -158,7 +158,7 @@ func deniedImage(c *facts.Pod, d detail, message, image string) detail {
 		d.remedy.Summary = fmt.Sprintf("Check the image name: registries also deny unknown images. If it is correct, renew secret %s, or give its account access to this image.", s[0].Name)
 	} else if m, ok := registryAccess.Match(image); ok {
 		d.remedy.Summary = m.Fix
-		d.remedy = d.remedy.WithInstead(m.Instead)
+		d.alternatives = check.Alternatives(m.Instead)
 	}
 	return d
 }

@@ -80,7 +80,7 @@ func explainCapacity(c *facts.Pod, message string) capacity {
 			most := r.Node.Status.Allocatable[corev1.ResourcePods]
 			figures = append(figures, report.Figure{Name: "pods", Text: fmt.Sprintf("%s has %d of %d", r.Node.Name, len(r.Pods), most.Value())})
 			because = append(because, report.Evidence{Source: "api:nodes/" + r.Node.Name, Field: "status.allocatable.pods", Value: most.String(), Means: fmt.Sprintf("it has %s", check.Plural(len(r.Pods), "pod"))})
-			remedies = append(remedies, raiseMaxPods(c, r.Node))
+			remedies = append(remedies, raiseMaxPods(c, r.Node)...)
 		}
 	}
 	for _, name := range namedResources(c, message) {
@@ -156,7 +156,7 @@ func notReadyMessage(c *facts.Pod, name string) string {
 }
 
 // raiseMaxPods explains how to raise maxPods on the node's platform.
-func raiseMaxPods(c *facts.Pod, n *corev1.Node) check.Remedy {
+func raiseMaxPods(c *facts.Pod, n *corev1.Node) []check.Remedy {
 	has := func(label string) bool { _, ok := n.Labels[label]; return ok }
 	version := n.Status.NodeInfo.KubeletVersion
 	room, raise := fmt.Sprintf("Remove pods from %s, or add a node.", n.Name), "Raise maxPods in the kubelet's configuration and restart the kubelet."

@@ -135,7 +135,8 @@ func spreadDetail(c *facts.Pod, s *corev1.TopologySpreadConstraint, counts, may 
 		if len(facts.AntiAffinity(c.Object)) > 0 {
 			room = fmt.Sprintf("Add a node to %s, because its anti-affinity may exclude the existing ones", where)
 		}
-		d.remedy = check.Remedy{Summary: room + "."}.WithInstead("Raise maxSkew, or set whenUnsatisfiable to ScheduleAnyway.")
+		d.remedy = check.Remedy{Summary: room + "."}
+		d.alternatives = check.Alternatives("Raise maxSkew, or set whenUnsatisfiable to ScheduleAnyway.")
 	}
 	return d
 }

@@ -218,8 +218,8 @@ func newNodeInOtherZone(c *facts.Pod) (detail, bool) {
 		because: append(t.evidence(), facts.EventEvidence(*says, "the nominated node"))}
 	d.remedy = check.Remedy{Summary: fmt.Sprintf("Have its pod template select the volume's zone (%s: %s) until Karpenter is up to date: it finds that zone by itself then.", t.key, t.place())}
 	if hasAlternativeNodeTerms(c.Object.Spec.Affinity) {
-		d.remedy = check.Remedy{Summary: "Leave one term in the pod's required node affinity: old versions of Karpenter add the volume's zone to the first alone."}.
-			WithInstead(fmt.Sprintf("Add %s: %s to each term.", t.key, t.place()))
+		d.remedy = check.Remedy{Summary: "Leave one term in the pod's required node affinity: old versions of Karpenter add the volume's zone to the first alone."}
+		d.alternatives = check.Alternatives(fmt.Sprintf("Add %s: %s to each term.", t.key, t.place()))
 	}
 	return d, true
 }

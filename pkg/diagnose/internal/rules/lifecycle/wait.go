@@ -275,7 +275,7 @@ func (w Wait) finding(c *facts.Pod, code report.Code, d detail) check.Finding {
 		f.Cap(d.confidence)
 	}
 	if d.remedy.Summary != "" {
-		f.Remedies = []check.Remedy{d.remedy}
+		f.Remedies = d.remedies()
 	} else if w.remedy.Summary != "" {
 		f.Remedies = []check.Remedy{w.remedy}
 		if w.Code == report.InitContainerRuns { // it may be at another part of its script

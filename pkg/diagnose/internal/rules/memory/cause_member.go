@@ -52,9 +52,8 @@ func kernelMemory(u full) (cause, bool) {
 	if strings.HasPrefix(u.Pod.Versions().Kernel, "3.10.") {
 		return cause{reason: reasonKernelMemory, shortFix: "upgrade the node's kernel", confidence: report.Likely, remedies: []check.Remedy{{
 			Summary: "Upgrade the node's kernel. Linux 3.10 leaks kernel memory charged to containers and would also fill a higher limit.",
-			Instead: []string{"To keep this kernel, boot it with cgroup.memory=nokmem."},
 			Effect:  "Until then, recreating the pod resets the leaked memory charge.",
-		}}}, true
+		}, check.Instead("To keep this kernel, boot it with cgroup.memory=nokmem.")}}, true
 	}
 	sock, tables, stacks := f.stat("sock"), f.stat("pagetables"), f.stat("kernel_stack")
 	objects := f.kernel - min(f.kernel, saturated(sock, tables, stacks))

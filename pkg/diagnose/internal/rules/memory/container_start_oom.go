@@ -98,9 +98,8 @@ func containerStartOOM(c *facts.Pod) []check.Finding {
 		recreate.Effect = "The new pod starts with an empty volume."
 		f.Remedies = []check.Remedy{recreate, {
 			Summary: "Set a sizeLimit on the memory-backed emptyDir that leaves the container enough memory.",
-			Instead: []string{"If the volume must hold that much, raise limits.memory by its size."},
 			Effect:  "Writes beyond sizeLimit fail with ENOSPC instead of filling the pod's memory.",
-		}}
+		}, check.Instead("If the volume must hold that much, raise limits.memory by its size.")}
 		if f.Reason == reasonVolumeFull {
 			fixVolume(c, k, &f, limit)
 		}

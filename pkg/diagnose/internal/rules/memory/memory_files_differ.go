@@ -72,9 +72,8 @@ func swapDiffers(c *facts.Pod) []check.Finding {
 					differs[i].Headline = fmt.Sprintf("%s is in swap: cri-dockerd does not limit swap", check.Bytes(used))
 					differs[i].Remedies = []check.Remedy{{
 						Summary: "Disable swap on the node.",
-						Instead: []string{"Switch to containerd or CRI-O, which apply the kubelet's swap limit."},
 						Effect:  "The Docker API has no field for memory.swap.max, so it stays at max regardless of the kubelet's setting.",
-					}}
+					}, check.Instead("Switch to containerd or CRI-O, which apply the kubelet's swap limit.")}
 				}
 			}
 			out = append(out, differs...)

@@ -304,8 +304,7 @@ func fillRemedies(c *facts.Pod, code report.Code) []check.Remedy {
 			return nil
 		}
 		return []check.Remedy{{Summary: "Set a sizeLimit on each memory-backed emptyDir so that it fits in limits.memory together with the heap.",
-			Instead: []string{"Write those files to disk."},
-			Effect:  "tmpfs pages count against the memory limit and cannot be reclaimed without swap."}}
+			Effect: "tmpfs pages count against the memory limit and cannot be reclaimed without swap."}, check.Instead("Write those files to disk.")}
 	case report.MemoryFilledByAnon:
 		return []check.Remedy{{Summary: "Use the program's heap profiler to see what holds this memory."}}
 	case report.MemoryFilledByKernel:

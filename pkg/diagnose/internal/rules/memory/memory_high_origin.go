@@ -53,9 +53,10 @@ func highOriginOf(c *facts.Pod, m memcg.Group, high cgroup.Limit, highErr error)
 		least, effect = bytes, text
 	}
 	raise, ok := limitOfGroup(c, m, memsize.Need{Limit: max(least, 2*m.Limit.Bytes), Why: "a higher limit also raises memory.high."})
+	var instead string
 	if !ok {
 		raise.Summary = "Raise limits.memory."
-		raise.Instead = []string{"Set requests.memory equal to the limit, so that the kubelet sets no memory.high."}
+		instead = "Set requests.memory equal to the limit, so that the kubelet sets no memory.high."
 	}
 	raise.Effect = effect + " Demand is unknown because memory.high caps current usage."
 	unset := check.Remedy{
@@ -64,7 +65,7 @@ func highOriginOf(c *facts.Pod, m memcg.Group, high cgroup.Limit, highErr error)
 	}
 	switch want, stale, ok := highValue(c, m, high); {
 	case highErr != nil || c.ConfigErr != nil || !c.RulesExact:
-		o.remedies = []check.Remedy{raise, unset}
+		o.remedies = append(raise.WithInstead(instead), unset)
 	case !ok:
 		o.because = append(o.because, c.FileEvidence(m.Group.File("memory.high"), "", high.String(), "not set by the kubelet: a systemd drop-in (MemoryHigh), an NRI plugin or a user set it"))
 		o.remedies = []check.Remedy{{Summary: "Find what set memory.high and revert it. Restarting the container restores the kubelet's value."}}
@@ -74,7 +75,7 @@ func highOriginOf(c *facts.Pod, m memcg.Group, high cgroup.Limit, highErr error)
 		o.remedies = []check.Remedy{fix.Restart(c, "Recreate the pod. A running container keeps the memory.high that it started with.")}
 	default:
 		o.arithmetic = want.Arithmetic
-		o.remedies = []check.Remedy{raise, unset}
+		o.remedies = append(raise.WithInstead(instead), unset)
 	}
 	return o
 }

@@ -112,12 +112,13 @@ func thrash(c *facts.Pod, m memcg.Group) (check.Finding, bool) {
 // thrashCause tells files that do not fit from a program whose own memory leaves no room for them.
 func thrashCause(c *facts.Pod, m memcg.Group, r refaults) cause {
 	more, ok := limitOfGroup(c, m, memsize.Need{Why: "the pages in active use do not fit in the current limit."})
+	var instead string
 	if !ok {
 		more.Summary = "Raise limits.memory to fit the pages in active use."
-		more.Instead = []string{"To keep the limit, process less data at a time."}
+		instead = "To keep the limit, process less data at a time."
 	}
 	more.Effect = "The counters do not show how much more memory is needed."
-	why := cause{remedies: []check.Remedy{more}}
+	why := cause{remedies: more.WithInstead(instead)}
 	u := fullNow(c, m.Container, m.Limit.Bytes)
 	u.stalled = true
 	now, read := fillNow(c, m.Container, m)

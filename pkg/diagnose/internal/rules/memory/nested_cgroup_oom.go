@@ -54,9 +54,8 @@ func nestedCgroupOOM(c *facts.Pod) []check.Finding {
 		f.Figures = []report.Figure{{Name: "cgroup", Text: path}}
 		f.Remedies = []check.Remedy{{
 			Summary: fmt.Sprintf("Raise the memory limit that the application sets on %q.", path),
-			Instead: []string{"Reduce memory usage in that cgroup."},
 			Effect:  "Raising limits.memory has no effect, because the container's limit was not reached.",
-		}}
+		}, check.Instead("Reduce memory usage in that cgroup.")}
 		out = append(out, f)
 	}
 	// The group may be gone: the kernel log still names it.
@@ -74,7 +73,7 @@ func nestedCgroupOOM(c *facts.Pod) []check.Finding {
 				killsText(uint64(len(kill.Victims))), kill.limit.Nested, v.container.Name, size), v.because...)
 		f.Headline = nestedHeadline(uint64(len(kill.Victims)), kill.limitBytes())
 		f.Figures = []report.Figure{{Name: "cgroup", Text: kill.limit.Nested}}
-		f.Remedies = []check.Remedy{{Summary: fmt.Sprintf("Raise the memory limit that the application sets on %q.", kill.limit.Nested), Instead: []string{"Reduce memory usage in that cgroup."}}}
+		f.Remedies = []check.Remedy{{Summary: fmt.Sprintf("Raise the memory limit that the application sets on %q.", kill.limit.Nested)}, check.Instead("Reduce memory usage in that cgroup.")}
 		out = append(out, f)
 	}
 	return out

@@ -85,9 +85,8 @@ func allocatableFinding(n *facts.Node, events memcg.Events, kills []nodeKill) ch
 	f.Summary += "."
 	f.Remedies = []check.Remedy{{
 		Summary: "Bring pod memory limits closer to requests.",
-		Instead: []string{"To evict pods before the kernel kills them, raise the eviction threshold.", "If the system needs less, lower systemReserved."},
 		Effect:  "The limit is capacity minus kubeReserved and systemReserved. The hard eviction threshold also applies to it (allocatableMemory.available).",
-	}}
+	}, check.Instead("To evict pods before the kernel kills them, raise the eviction threshold."), check.Instead("If the system needs less, lower systemReserved.")}
 	return f
 }
 

@@ -76,7 +76,7 @@ func limitHolder(n *facts.Node, k kernlog.Kill) []check.Remedy {
 	if n.Object == nil || n.Object.Status.Capacity.Memory().Sign() <= 0 || held <= uint64(n.Object.Status.Capacity.Memory().Value())/3 {
 		return nil
 	}
-	return []check.Remedy{{Summary: fmt.Sprintf("Limit the memory usage of %s, the largest consumer, to what fits the node.", quoteName(name)), Instead: []string{"If it needs that much, use a larger node."}}}
+	return []check.Remedy{{Summary: fmt.Sprintf("Limit the memory usage of %s, the largest consumer, to what fits the node.", quoteName(name))}, check.Instead("If it needs that much, use a larger node.")}
 }
 
 // nodeKill is a kill of the kernel log that is this node's.
@@ -282,7 +282,7 @@ func globalOOM(n *facts.Node, kills []nodeKill, explained bool) []check.Finding 
 		}}, f.Remedies...)
 	}
 	if last.Task == "" || len(last.Tasks) == 0 && len(limitHolder(n, largest.Kill)) == 0 && nodepressure.ActsOn(n, nodepressure.SignalMemory) {
-		f.Remedies = slices.Insert(f.Remedies, 0, check.Remedy{Summary: "Find the largest consumer in the kernel's full OOM report and limit it.", Instead: []string{"If no process is too large, add node memory and set systemReserved."}, Steps: nodefix.ReadKills(n)})
+		f.Remedies = slices.Insert(f.Remedies, 0, check.Remedy{Summary: "Find the largest consumer in the kernel's full OOM report and limit it.", Steps: nodefix.ReadKills(n)}, check.Instead("If no process is too large, add node memory and set systemReserved."))
 	}
 	describeUnfreed(n, last.Kill, &f)
 	return []check.Finding{f}

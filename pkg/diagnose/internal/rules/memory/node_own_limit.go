@@ -97,12 +97,13 @@ func (l ownLimit) setTo(mib uint64) (steps change.Steps, ok bool) {
 func ownLimitRemedies(n *facts.Node, l ownLimit) []check.Remedy {
 	steps, isContainer := l.container()
 	raise := check.Remedy{Summary: "Raise the memory limit of " + path.Base(l.group) + " on the host that runs this node.", Effect: "The kubelet, node services and all pods share that limit."}
+	var instead string
 	if isContainer && l.bytes >= 1<<20 {
 		raise.Summary = "Raise the memory limit of the node's container on its host."
-		raise.Instead = []string{"Limit the pods that fill the node."}
+		instead = "Limit the pods that fill the node."
 		raise.Steps = steps
 	}
-	out := []check.Remedy{raise}
+	out := raise.WithInstead(instead)
 	if n.Object == nil || l.bytes == 0 {
 		return out
 	}

@@ -78,7 +78,7 @@ func userKillsFinding(n *facts.Node, killer kernlog.Killer, kills []facts.UserKi
 		}
 		f.Because = append(f.Because, line)
 	}
-	f.Remedies = []check.Remedy{killerRemedy(n, killer)}
+	f.Remedies = killerRemedies(n, killer)
 	return f
 }
 

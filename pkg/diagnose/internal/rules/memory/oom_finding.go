@@ -295,15 +295,13 @@ func oomRemedies(c *facts.Pod, v oomVerdict) []check.Remedy {
 	case limitAllocatable:
 		return []check.Remedy{{
 			Summary: "Bring the memory limits of this node's pods closer to their requests.",
-			Instead: []string{"Move some pods to other nodes."},
 			Effect:  "The kubepods limit is capacity minus kubeReserved and systemReserved. The kubelet did not evict in time.",
-		}}
+		}, check.Instead("Move some pods to other nodes.")}
 	case limitNUMA:
 		return []check.Remedy{{
 			Summary: "Allow the pod to use memory on more NUMA nodes.",
-			Instead: []string{"Reduce the pod's memory usage."},
 			Effect:  "A pinned pod cannot use free memory on other NUMA nodes.",
-		}}
+		}, check.Instead("Reduce the pod's memory usage.")}
 	default:
 		if l, ok := findOwnLimit(c, v); ok {
 			return slices.Concat(limitFirst(c, v), ownLimitRemedies(c.Node, l))

@@ -50,9 +50,8 @@ func oomVictimChild(c *facts.Pod) []check.Finding {
 		}
 		f.Remedies = []check.Remedy{{
 			Summary: "Make the main process handle a child's SIGKILL.",
-			Instead: []string{"Set singleProcessOOMKill: false, so that the kubelet enables memory.oom.group."},
 			Effect:  "With memory.oom.group, the whole container is killed and restarted, and its status shows OOMKilled.",
-		}}
+		}, check.Instead("Set singleProcessOOMKill: false, so that the kubelet enables memory.oom.group.")}
 		out = append(out, f)
 	}
 	return out

@@ -79,7 +79,7 @@ func serviceFinding(n *facts.Node, group string, kills []nodeKill) check.Finding
 		return f
 	}
 	f.Figures = []report.Figure{{Name: "cgroup", Text: check.Cut(path.Base(group), 64)}}
-	f.Remedies = []check.Remedy{raiseUnit(n, group, limit)}
+	f.Remedies = raiseUnit(n, group, limit)
 	return f
 }
 
@@ -149,25 +149,25 @@ func (r enforced) raise(node string, limit uint64) check.Remedy {
 }
 
 // raiseUnit doubles the limit that systemd, or whoever made the cgroup, gave a service.
-func raiseUnit(n *facts.Node, group string, limit uint64) check.Remedy {
+func raiseUnit(n *facts.Node, group string, limit uint64) []check.Remedy {
 	unit := path.Base(group)
 	if id, tool, ok := foreignContainer(group); ok && limit > 0 {
-		return check.Remedy{
+		return []check.Remedy{{
 			Summary: "Double that container's memory limit. Demand above the current limit is unknown, so check usage afterwards.",
 			Steps: nodefix.Shell(n, change.Modifies, fmt.Sprintf("%s update --memory %d --memory-swap %d %s", tool, 2*limit, 2*limit, id[:12])).
 				UndoneBy(nodefix.Shell(n, change.Modifies, fmt.Sprintf("%s update --memory %d %s", tool, limit, id[:12]))),
 			Effect: "The change is lost when the container is recreated, so also set it where the container is defined.",
-		}
+		}}
 	}
 	isUnit := !strings.HasPrefix(unit, "-") && slices.Contains([]string{".service", ".slice", ".scope"}, path.Ext(unit))
 	if limit == 0 || !isUnit {
 		return check.Remedy{Summary: "Raise the memory limit where " + unit + " is started."}.WithInstead("Reduce the memory usage of " + unit + ".")
 	}
-	return check.Remedy{
+	return []check.Remedy{{
 		Summary: "Double the unit's MemoryMax on the node. Demand above the current limit is unknown, so check usage afterwards.",
 		Steps: nodefix.Shell(n, change.Modifies, change.Line("systemctl", "set-property", unit, fmt.Sprintf("MemoryMax=%d", 2*limit))).
 			UndoneBy(nodefix.Shell(n, change.Modifies, change.Line("systemctl", "set-property", unit, fmt.Sprintf("MemoryMax=%d", limit)))),
-	}
+	}}
 }
 
 var foreignPattern = regexp.MustCompile(`/(docker|libpod)[/-]([0-9a-f]{64})(\.scope)?(/container)?$`)

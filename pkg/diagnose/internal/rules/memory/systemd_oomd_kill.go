@@ -176,26 +176,25 @@ func oomdFinding(c *facts.Pod, kill oomdKill) check.Finding {
 		}
 	}
 	f.Cap(confidence)
-	remedy := killerRemedy(c.Node, kill.Killer)
+	f.Remedies = killerRemedies(c.Node, kill.Killer)
 	if limit, all := c.MemoryLimit(); kill.Killer == kernlog.TalosOOM && all && limit > 0 {
-		remedy.Summary = "Find the source of memory pressure on the node. An OOMConfig document in the machine configuration controls when and what Talos kills."
+		f.Remedies[0].Summary = "Find the source of memory pressure on the node. An OOMConfig document in the machine configuration controls when and what Talos kills."
 	} else if names := containersWithoutLimit(c); kill.Killer == kernlog.TalosOOM && len(names) > 0 {
 		f.ShortFix = "set limits.memory"
-		remedy.Summary = fmt.Sprintf("Set limits.memory on %s. By default Talos kills only pods in which a container or init container has no memory limit.", check.Join(names))
+		f.Remedies[0].Summary = fmt.Sprintf("Set limits.memory on %s. By default Talos kills only pods in which a container or init container has no memory limit.", check.Join(names))
 	}
-	f.Remedies = []check.Remedy{remedy}
 	return f
 }
 
-// killerRemedy keeps a killer from the node's pods.
-func killerRemedy(n *facts.Node, killer kernlog.Killer) check.Remedy {
-	remedy := check.Remedy{Summary: killers[killer].fix}.WithInstead(killers[killer].instead)
+// killerRemedies keeps a killer from the node's pods.
+func killerRemedies(n *facts.Node, killer kernlog.Killer) []check.Remedy {
+	remedy := check.Remedy{Summary: killers[killer].fix}
 	if script := killers[killer].script; script != "" {
 		remedy.Steps = nodefix.Shell(n, change.Modifies, script).UndoneBy(nodefix.Shell(n, change.Modifies, killers[killer].undo...))
 	}
 	remedy.Effect = "Kubelet eviction and kernel limits then apply, and both record a reason in the pod's status."
 	remedy.Warn(report.CautionSideEffect, "This does not remove the memory pressure. Find the thrashing workload, and raise its limit or add node memory.")
-	return remedy
+	return remedy.WithInstead(killers[killer].instead)
 }
 
 // killers are the userspace OOM killers, each with the fix that keeps it from pods.

@@ -153,7 +153,7 @@ func (n *Node) startErrorMeans(words string) (report.Code, diagnosis.Cause, []ch
 			[]check.Remedy{reservedCgroupRemedy(strings.ToLower(m[1]), m[2], words, nodefix.RestartKubelet(n.Node))}
 	}
 	if cause, known := diagnosis.Recognize(n.Node, words, startErrors); known {
-		return report.NodeNotReady, cause, []check.Remedy{cause.Remedy}
+		return report.NodeNotReady, cause, cause.Remedies()
 	}
 	m, known := stateErrors.Match(words)
 	switch code := report.Code(m.Values["code"]); {
@@ -162,7 +162,7 @@ func (n *Node) startErrorMeans(words string) (report.Code, diagnosis.Cause, []ch
 		return code, cause, remedies
 	case known && code != report.KubeletConfigInvalid:
 		cause := diagnosis.CauseOf(n.Node, m)
-		return code, cause, []check.Remedy{cause.Remedy}
+		return code, cause, cause.Remedies()
 	}
 	if remedies, isSetting := nodefix.ConfigRemedies(managers.Of(n.Node), words); isSetting || known {
 		return report.KubeletConfigInvalid, diagnosis.Cause{Reason: "ConfigRejected", Headline: managers.RefusedSetting(words)}, remedies

@@ -189,7 +189,7 @@ func pidsFinding(c *facts.Pod, chain []pidsLevel, v pidsVerdict) check.Finding {
 			f.Summary += fmt.Sprintf(", the current count is %d", *l.Current)
 		}
 	}
-	origin, remedy, because := pidsOrigin(c, l)
+	origin, remedies, because := pidsOrigin(c, l)
 	if origin != "" {
 		f.Summary += "; " + origin
 	}
@@ -209,7 +209,8 @@ func pidsFinding(c *facts.Pod, chain []pidsLevel, v pidsVerdict) check.Finding {
 	f.Remedies = []check.Remedy{{
 		Summary: "Check the container's threads for a leak: per-request thread pools, unreaped zombies or hanging probes.",
 		Effect:  "At the limit, fork and pthread_create fail with EAGAIN (\"Resource temporarily unavailable\"). Nothing is killed.",
-	}, remedy}
+	}}
+	f.Remedies = append(f.Remedies, remedies...)
 	return f
 }
 
@@ -284,30 +285,30 @@ func pidsFiles(c *facts.Pod, l pidsLevel) []report.Evidence {
 }
 
 // pidsOrigin says who sets the limit of a level and how to raise it.
-func pidsOrigin(c *facts.Pod, l pidsLevel) (origin string, remedy check.Remedy, because []report.Evidence) {
+func pidsOrigin(c *facts.Pod, l pidsLevel) (origin string, remedies []check.Remedy, because []report.Evidence) {
 	switch {
 	case l.container != "":
-		remedy = check.Remedy{Summary: "Raise the runtime's PID limit (CRI-O: pids_limit) or systemd's DefaultTasksMax (15% of the node's limit by default), then recreate the pod."}
+		remedy := check.Remedy{Summary: "Raise the runtime's PID limit (CRI-O: pids_limit) or systemd's DefaultTasksMax (15% of the node's limit by default), then recreate the pod."}
 		if c.Node.Object != nil && strings.HasPrefix(c.Node.Object.Status.NodeInfo.ContainerRuntimeVersion, "cri-o://") {
 			remedy.Summary = "Set pids_limit = -1 in the node's CRI-O configuration (crio.conf.d), so that only the kubelet's limit applies. Restart CRI-O and recreate the pod."
 		}
-		return "the runtime or systemd (DefaultTasksMax) sets this limit, because the kubelet sets none on containers", remedy, nil
+		return "the runtime or systemd (DefaultTasksMax) sets this limit, because the kubelet sets none on containers", []check.Remedy{remedy}, nil
 	case l.Group.Path == c.Groups.Pod.Path:
-		remedy = check.Remedy{Summary: "Raise podPidsLimit in the kubelet configuration, then recreate the pod."}
+		remedy := check.Remedy{Summary: "Raise podPidsLimit in the kubelet configuration, then recreate the pod."}
 		if c.ConfigErr != nil {
-			return "the kubelet sets this limit from podPidsLimit", remedy, nil
+			return "the kubelet sets this limit from podPidsLimit", []check.Remedy{remedy}, nil
 		}
 		because = []report.Evidence{c.ConfigEvidence("podPidsLimit", fmt.Sprint(c.Config.PodPidsLimit), "maximum tasks per pod on this node; -1 means no limit")}
 		if c.Config.PodPidsLimit > 0 && l.Limited() && uint64(c.Config.PodPidsLimit) == l.Max.Bytes {
-			return "the limit is the kubelet's podPidsLimit", remedy, because
+			return "the limit is the kubelet's podPidsLimit", []check.Remedy{remedy}, because
 		}
-		return "the limit differs from the kubelet's current podPidsLimit", remedy, because
+		return "the limit differs from the kubelet's current podPidsLimit", []check.Remedy{remedy}, because
 	case isNodeContainer(l.Group):
-		return "the node runs inside that cgroup, and no kubelet setting raises its limit", nodeContainerPIDs(c.Node), nil
+		return "the node runs inside that cgroup, and no kubelet setting raises its limit", []check.Remedy{nodeContainerPIDs(c.Node)}, nil
 	default:
 		return "all pods in that cgroup share the limit", check.Remedy{
 			Summary: "Set podPidsLimit so that one pod cannot use all PIDs.",
-		}.WithInstead("Reserve fewer PIDs in systemReserved and kubeReserved.").WithInstead("Raise kernel.pid_max and kernel.threads-max."), nil
+		}.WithInstead("Reserve fewer PIDs in systemReserved and kubeReserved.", "Raise kernel.pid_max and kernel.threads-max."), nil
 	}
 }
 
@@ -364,9 +365,9 @@ func forkRejectedInLog(c *facts.Pod) []check.Finding {
 		f.Headline = fmt.Sprintf("most likely hit its PID limit of %d processes and threads", level.Max.Bytes)
 	}
 	if known || c.ConfigErr == nil && c.Config.PodPidsLimit <= 0 {
-		origin, remedy, because := pidsOrigin(c, level)
+		origin, remedies, because := pidsOrigin(c, level)
 		f.Summary += "; " + origin
-		f.Remedies = append([]check.Remedy{remedy}, f.Remedies...)
+		f.Remedies = append(remedies, f.Remedies...)
 		f.Because = append(f.Because, because...)
 		if !known {
 			f.Headline = "hit a PID limit that the container runtime sets"

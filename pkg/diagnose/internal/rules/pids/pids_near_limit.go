@@ -42,7 +42,7 @@ func exceedsPodPidsLimit(c *facts.Pod, tasks uint64) bool {
 
 func nearLimitFinding(c *facts.Pod, l pidsLevel) check.Finding {
 	left := l.Max.Bytes - min(*l.Current, l.Max.Bytes)
-	origin, remedy, because := pidsOrigin(c, l)
+	origin, remedies, because := pidsOrigin(c, l)
 	f := check.NewFinding(report.PIDsNearLimit, report.Proven, c.Subject(l.container), fmt.Sprintf(
 		"%s has %s and a PID limit of %d (pids.max), above which forks fail; %s.", check.Sentence(l.who), check.Plural(*l.Current, "task"), l.Max.Bytes, origin))
 	f.Headline = fmt.Sprintf("the PID limit allows only %d more processes or threads", left)
@@ -50,7 +50,7 @@ func nearLimitFinding(c *facts.Pod, l pidsLevel) check.Finding {
 	f.Figures = []report.Figure{{Name: "tasks", Share: &share, Text: fmt.Sprintf("%d of %d are in use", *l.Current, l.Max.Bytes)}}
 	f.Because = append(pidsFiles(c, l), because...)
 	f.Arithmetic = fmt.Sprintf("%d / %d = %s", *l.Current, l.Max.Bytes, check.Percent(share))
-	f.Remedies = []check.Remedy{remedy, check.Instead("Look for a process or thread leak: per-request thread pools, unreaped children or hanging probes.")}
+	f.Remedies = append(remedies, check.Instead("Look for a process or thread leak: per-request thread pools, unreaped children or hanging probes."))
 	return f
 }
 

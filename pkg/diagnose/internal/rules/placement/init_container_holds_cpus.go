@@ -36,7 +36,7 @@ func podInitHolds(c *podView) []check.Finding {
 		check.Verb(len(h.Names), "is", "are"), check.Verb(h.CPUs.Size(), "it", "them"), check.Verb(h.CPUs.Size(), "it", "them")), h.Because...)
 	f.Headline = h.Text()
 	f.Arithmetic = fmt.Sprintf("%s of init containers − %s of the others = %s", h.Inits, h.Apps, h.CPUs)
-	f.Remedies = []check.Remedy{fix.ReuseInitCPUs(h)}
+	f.Remedies = fix.ReuseInitCPUs(h)
 	return []check.Finding{f}
 }
 

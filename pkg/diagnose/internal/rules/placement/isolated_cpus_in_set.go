@@ -52,9 +52,8 @@ func isolatedCPUsInSet(c *podView) []check.Finding {
 		f.Figures = []report.Figure{report.FigureCause.Row("isolcpus disables load balancing, so some CPUs idle while others are saturated")}
 		f.Remedies = []check.Remedy{{
 			Summary: "Remove isolcpus from the node's kernel command line.",
-			Instead: []string{"To keep isolcpus, pin each thread in the application (sched_setaffinity)."},
 			Effect:  "The static policy isolates containers by cpuset, and the kernel then balances load within each cpuset.",
-		}}
+		}, check.Instead("To keep isolcpus, pin each thread in the application (sched_setaffinity).")}
 		out = append(out, f)
 	}
 	return out

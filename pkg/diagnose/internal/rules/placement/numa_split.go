@@ -101,7 +101,7 @@ func (c *podView) whySplit(topo *topology.Topology, k managers.Pinned, f *check.
 		f.Arithmetic = fmt.Sprintf("%d CPUs > %d, the most unreserved CPUs on one NUMA node", k.CPUs.Size(), largest)
 		f.Reason, f.ShortFix = exceedsNUMANode, largerNUMANode
 		if f.Remedies = c.fewerCPUs(k, largest); k.By != managers.Kubelet {
-			f.Remedies = []check.Remedy{{Summary: fmt.Sprintf("Split the workload into containers of at most %s.", check.Plural(largest, "CPU")), Instead: []string{"Use a node with larger NUMA nodes."}}}
+			f.Remedies = []check.Remedy{{Summary: fmt.Sprintf("Split the workload into containers of at most %s.", check.Plural(largest, "CPU"))}, check.Instead("Use a node with larger NUMA nodes.")}
 		}
 		why := fmt.Sprintf(" No NUMA node has more than %d unreserved CPUs, so one is not enough", largest)
 		if c.ConfigErr == nil && c.Config.TopologyManagerPolicy == "single-numa-node" {

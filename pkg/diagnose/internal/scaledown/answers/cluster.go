@@ -65,7 +65,6 @@ func (c *Cluster) toWriters(findings []check.Finding) []check.Finding {
 			f.Remedies[j] = scaledown.ToWriter(c.Cluster, remedy)
 		}
 	}
-	check.ListAlternatives(findings)
 	return findings
 }
 
