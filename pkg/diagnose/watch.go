@@ -19,6 +19,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/memory"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/watch"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/runs"
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -224,7 +225,10 @@ func watchQuestion(s *snapshot.Snapshot, c *facts.Pod, q check.Question, v *watc
 		}
 	}
 	q.Tiers = watchTiers
-	q.Describe = func(_ []check.Finding, _ int, d *check.Draft) {
+	q.Describe = func(findings []check.Finding, _ int, d *check.Draft) {
+		for i, f := range findings { // the answer shows the rollout of the fix as Applied
+			findings[i].Repeats = f.Repeats || f.OfWorkload && f.Reason == trace.Rollout
+		}
 		v.Describe(d)
 		d.Again = v.Command()
 		if c != nil && d.Severity != report.Info {

@@ -119,9 +119,10 @@ func symptomOf(a report.Answer) string {
 	return "problem"
 }
 
-// ShownCode is the code beside the evidence. One that would read as "the fix did nothing" is left to the other formats.
+// ShownCode is the code beside the evidence. One that would contradict the headline, such as node-healthy below "Pod problems",
+// is left to the other formats.
 func ShownCode(a report.Answer) string {
-	if a.State == report.StateFixed || a.Code == report.NothingHappened {
+	if a.State == report.StateFixed || a.Code == report.NothingHappened || a.Reason == report.PodsInTrouble {
 		return ""
 	}
 	return string(a.Code)

@@ -86,7 +86,7 @@ func scanTable(r report.Report, namespaces, withBlockers bool) table {
 	return t
 }
 
-var shortKinds = map[string]string{"Deployment": "deploy", "StatefulSet": "sts", "DaemonSet": "ds", "ReplicaSet": "rs"}
+var shortKinds = map[string]string{"Deployment": "deploy", "StatefulSet": "sts", "DaemonSet": "ds", "ReplicaSet": "rs", "ReplicationController": "rc"}
 
 // scanName is the TYPE/NAME that explain takes, and how many other nodes or workloads share the row.
 func scanName(row report.ScanRow) string {
